@@ -58,15 +58,18 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     private readonly List<BatchedRequest> _requests = [];
 
     /// <summary>
-    /// The open queries by token, so that they can be cancelled. The token alone serves as the key, because each client process counts from
-    /// a random number of 62 bits.
+    /// The open queries by token, the number by which a client identifies a request, so that they can be cancelled. The token alone serves
+    /// as the key, because each client process counts from a random number of 62 bits.
     /// </summary>
     private readonly Dictionary<long, BatchedRead> _reads = [];
 
-    /// <summary>The fragment transfers of each client's link that has sent or received a large payload recently.</summary>
+    /// <summary>
+    /// The large payloads that are being sent or received in fragments, for each client actor and the id of its connection (link). An entry
+    /// is removed when it has made no progress for a while, or the connection is lost.
+    /// </summary>
     private readonly Dictionary<(IActorRef Client, long Link), Transfers<AnswerBatch>> _transfers = [];
 
-    /// <summary>The client whose answers <see cref="_frame"/> is collecting.</summary>
+    /// <summary>The remote client to which the batch of answers that is being collected in <see cref="_frame"/> will be sent.</summary>
     private IActorRef _frameRecipient = ActorRefs.Nobody;
 
     private ClientGateway(RaftStreams streams, NodeEnvironment environment)
@@ -126,8 +129,8 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Decodes a client's batch and handles each request; their tokens are consecutive. A malformed batch is counted and logged, and
-    /// refused as a whole if its header is readable.
+    /// Decodes a client's batch and handles each request. The batch names only the first request's token (its id); the others count up from
+    /// it. A malformed batch is counted and logged, and refused as a whole if its header is readable.
     /// </summary>
     private void OnBatch(RequestBatch batch, IActorRef client)
     {
@@ -250,8 +253,8 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Passes an admitted query, session request or command to its member, with deadlines on this node's clock. A client without a link id
-    /// reads no fragments, so its result is limited to a frame.
+    /// Passes an admitted query, request to open a session, or command to the local member, with its timeouts converted to deadlines on
+    /// this node's clock. A client whose link id is 0 cannot read fragments, so its result is limited to one frame.
     /// </summary>
     private void Submit(in BatchedRequest request, StreamLink link, Caller caller, TimeSpan now)
     {
@@ -337,13 +340,15 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         AnswerBatch Wrap(byte[] body) => AnswerBatch.Of([new(caller.Link, new AnswerFragment(AnswerFragment.WithPayload(answer, body)))]);
     }
 
-    /// <summary>Returns the fragment transfers of this caller's link; null if it has none.</summary>
+    /// <summary>
+    /// Returns the state of the large payloads that travel in fragments between this node and the caller's client; null if there is none.
+    /// </summary>
     private Transfers<AnswerBatch>? FindTransfers(Caller caller) =>
         _transfers.Count == 0 ? null : _transfers.GetValueOrDefault((caller.Client, caller.Link));
 
     /// <summary>
-    /// Returns the fragment transfers of this caller's link, and creates them if needed. The first link also starts the timer that drops
-    /// stalled ones.
+    /// Returns the state of the large payloads that travel in fragments between this node and the caller's client, and creates it if
+    /// needed. The first one also starts the timer that drops stalled transfers.
     /// </summary>
     private Transfers<AnswerBatch> GetOrCreateTransfers(Caller caller)
     {

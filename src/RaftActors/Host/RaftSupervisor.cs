@@ -60,12 +60,15 @@ internal sealed class RaftSupervisor : UntypedActor
     private readonly Dictionary<IActorRef, HostedMember> _byActor = [];
 
     /// <summary>
-    /// The state machine dispatchers on which a <see cref="DispatcherKeeper"/> has been started, so that their threads outlast a stream's
-    /// restart.
+    /// The ids of the state machine dispatchers on which an idle <see cref="DispatcherKeeper"/> actor has been started. Akka ends a
+    /// dispatcher's threads when its last actor stops; the keeper prevents that while a stream restarts.
     /// </summary>
     private readonly HashSet<string> _keptDispatchers = [];
 
-    /// <summary>The actor that finalizes deployments; null until the first message for it arrives.</summary>
+    /// <summary>
+    /// The actor that finalizes deployments: it makes a new build of the application binding once all nodes run it. Null until the first
+    /// message for it arrives.
+    /// </summary>
     private IActorRef? _finalizer;
 
     /// <summary>
@@ -74,6 +77,7 @@ internal sealed class RaftSupervisor : UntypedActor
     /// </summary>
     private DateTimeOffset _receivedAt;
 
+    /// <summary>Creates the supervisor of a node, without streams. Those are started later, each by an <c>AddStream</c> message.</summary>
     public RaftSupervisor(RaftStreams streams, NodeEnvironment environment, IHostOperations operations)
     {
         _streams = streams;
@@ -187,8 +191,8 @@ internal sealed class RaftSupervisor : UntypedActor
     }
 
     /// <summary>
-    /// Closes the gates of all streams, fails the starts and completes the stops that callers still wait for, and records that the
-    /// supervisor has ended.
+    /// Makes all streams refuse further requests, fails the starts and completes the stops that callers still wait for, and records that
+    /// the supervisor has ended.
     /// </summary>
     protected override void PostStop()
     {
@@ -204,7 +208,10 @@ internal sealed class RaftSupervisor : UntypedActor
         _streams.SupervisorEnded();
     }
 
-    /// <summary>Routes a frame from another node, or each frame of a bundle. A bundle that cannot be decoded is rejected.</summary>
+    /// <summary>
+    /// Routes a frame from another node to its recipient. A bundle, which packs several frames into one, is unpacked first, and is rejected
+    /// if it cannot be decoded.
+    /// </summary>
     private void Receive(PeerFrame frame)
     {
         _receivedAt = _environment.Clock.Date;
@@ -293,8 +300,9 @@ internal sealed class RaftSupervisor : UntypedActor
     }
 
     /// <summary>
-    /// Gives a frame to a local member's channel for the sender. A frame from a sender without a channel goes to the member's node, if
-    /// strangers may send its type. It is dropped while the member is recovering or has failed.
+    /// Gives a frame to the local member's channel, the actor that handles its traffic with the sender. A frame from an unknown sender goes
+    /// to the member's node actor if its type may come from one, and is otherwise unroutable. A frame is dropped while the member is
+    /// recovering or has failed.
     /// </summary>
     private void Deliver(PeerFrame frame, in PeerFrameHeader header, HostedMember member)
     {
@@ -530,7 +538,8 @@ internal sealed class RaftSupervisor : UntypedActor
         public PublishedStatus Status { get; } = link.Status;
 
         /// <summary>
-        /// The member's gate, which has the channels that its frames go to. Copied from the link to save a cache miss for each frame.
+        /// The entry point for the member's requests, which also has the channel actors that its peers' frames go to. Copied from the link
+        /// to save a cache miss for each frame.
         /// </summary>
         public RequestGate Gate { get; } = link.Gate;
 

@@ -18,7 +18,10 @@ internal sealed record WatchMember(
     StreamLink Link, IActorRef Node, Term Term, bool Leads, IReadOnlyList<(NodeId Id, string Address)> Peers, Effect.Quiesced? Quiesced)
     : IDeadLetterSuppression
 {
-    /// <summary>The core's options, whose election timeouts may have been tuned.</summary>
+    /// <summary>
+    /// The member's Raft options, whose election timeouts may have been tuned. The heartbeat actor derives from them how often it sends,
+    /// and when a peer counts as silent.
+    /// </summary>
     public required RaftOptions Options { get; init; }
 
     /// <summary>

@@ -13,7 +13,10 @@ internal interface INode
     /// <summary>What this member's actors share: the stream's definition and settings, its request gate and its published status.</summary>
     StreamLink Link { get; }
 
-    /// <summary>This member's Raft state machine. Null until the journal has been read. Only <see cref="Step"/> may change it.</summary>
+    /// <summary>
+    /// This member's Raft protocol state and logic: its term, role and log. Null until the journal has been read. Only <see cref="Step"/>
+    /// may change it.
+    /// </summary>
     RaftCore Core { get; }
 
     /// <summary>The current time on the clock that all deadlines and the core use. It is not a date.</summary>

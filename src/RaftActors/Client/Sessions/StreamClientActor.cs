@@ -10,20 +10,26 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Client.Sessions;
 
-/// <summary>The actor of a <see cref="StreamCaller"/>. It also takes commands and queries as messages, and answers their senders.</summary>
+/// <summary>
+/// The actor of a <see cref="StreamCaller"/>, the client object that sends a stream's calls to its members and retries them. The actor is
+/// that object's timer. It also takes commands and queries as messages, and answers their senders.
+/// </summary>
 internal sealed class StreamClientActor : RetryActor
 {
     /// <summary>
-    /// The caller of each client actor that creates its own. A caller outlives the restarts of its actor, because other code may hold it.
+    /// For each client actor that creates its own <see cref="StreamCaller"/>, that object, which holds the client's sessions and open
+    /// calls. It is kept outside of the actor to survive the actor's restarts, because other code may hold it.
     /// </summary>
     private static readonly ConditionalWeakTable<IActorRef, StreamCaller> Callers = [];
 
     /// <summary>
-    /// True if this is the application's client; false for a system actor, which is the replicated journal's client. That one's reads run
-    /// none of the application's code, and must outlast any failover.
+    /// True if this is the application's client; false for a system actor, which is the replicated journal's client. An application's query
+    /// may kill a member's process, so it is not sent to one member after another. The journal's reads run none of the application's code,
+    /// and must outlast any failover.
     /// </summary>
     private readonly bool _isOfApplication = Context.Self.Path.Elements is not ["system", ..];
 
+    /// <summary>The client object that sends this actor's calls to the stream's members, and retries them.</summary>
     private readonly StreamCaller _caller;
 
     /// <summary>
@@ -34,7 +40,7 @@ internal sealed class StreamClientActor : RetryActor
     /// <summary>The finished calls with their answers, which this actor has yet to decode and send to their senders.</summary>
     private readonly Gathered<(SenderCall Call, object Answer)> _answers;
 
-    /// <summary>Creates the actor, and makes it the caller's timer.</summary>
+    /// <summary>Creates the actor for a client object, and registers with that object as the actor that runs its timers.</summary>
     private StreamClientActor(StreamCaller caller)
         : base(handle: null)
     {
@@ -44,14 +50,15 @@ internal sealed class StreamClientActor : RetryActor
         caller.Actor = Self;
     }
 
+    /// <summary>The client object whose retries and timeouts the base class drives with its timer.</summary>
     protected override RetryRunner Runner => _caller;
 
-    /// <summary>The props of the one actor for an existing caller.</summary>
+    /// <summary>The props of the one actor that serves an existing client object.</summary>
     public static Props Props(StreamCaller caller) => ActorProps.Of(() => new StreamClientActor(caller));
 
     /// <summary>
-    /// Props for any number of actors, each of which creates a caller of its own, keeps it across restarts, and registers it for health
-    /// checks.
+    /// Props for any number of client actors. Each creates a client object of its own with <paramref name="create"/>, keeps it across
+    /// restarts, and registers it for health checks.
     /// </summary>
     public static Props Props(Func<StreamCaller> create) => ActorProps.Of(() =>
     {
@@ -62,8 +69,8 @@ internal sealed class StreamClientActor : RetryActor
     });
 
     /// <summary>
-    /// Returns the caller that a client actor has created, even after that actor has stopped. Null before it has started, and for any other
-    /// actor.
+    /// Returns the client object that a client actor has created, even after that actor has stopped. Null before it has started, and for
+    /// any other actor.
     /// </summary>
     public static StreamCaller? CallerOf(IActorRef client) => Callers.TryGetValue(client, out StreamCaller? caller) ? caller : null;
 
@@ -142,6 +149,7 @@ internal sealed class StreamClientActor : RetryActor
         });
     }
 
+    /// <summary>Passes the calls that have arrived as messages to the client object, which sends them to the stream.</summary>
     private void Submit(List<SenderCall> calls) => calls.ForEach(_caller.Submit);
 
     /// <summary>
@@ -170,10 +178,12 @@ internal sealed class StreamClientActor : RetryActor
         }
     }
 
-    /// <summary>Asks for the caller, which code in this process can use without the actor's mailbox.</summary>
+    /// <summary>
+    /// Asks the actor for its client object, through which code in this process can make calls without the actor's mailbox.
+    /// </summary>
     internal sealed record Describe : INoSerializationVerificationNeeded;
 
-    /// <summary>The answer to <see cref="Describe"/>.</summary>
+    /// <summary>The answer to <see cref="Describe"/>, with the actor's client object.</summary>
     internal sealed record Description(StreamCaller Caller) : INoSerializationVerificationNeeded;
 
     /// <summary>A call that came as a message. The actor decodes its answer, because that runs the application's code.</summary>

@@ -14,7 +14,10 @@ namespace RaftActors.Internal.Client.Sessions;
 /// <param name="transmit">Sends a batch.</param>
 internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Action<TBatch> transmit)
 {
-    /// <summary>The number of size classes among outgoing payloads, from which the limit on unfinished incoming ones follows.</summary>
+    /// <summary>
+    /// The number of classes into which a sender sorts large payloads by size, so that small ones do not wait behind large ones. The limit
+    /// on partly received payloads is derived from it.
+    /// </summary>
     private const int SizeClasses = OutgoingFrames<TBatch>.SizeClasses;
 
     /// <summary>
@@ -23,7 +26,9 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
     /// </summary>
     private readonly FragmentAssembler _incoming = new(settings.MaxMessageBytes, maxUnfinished: 2 * SizeClasses);
 
-    /// <summary>The tokens of the payloads that are being sent. Removing a token stops its remaining fragments.</summary>
+    /// <summary>
+    /// The tokens (request ids) of the large payloads that are being sent. Removing a token stops its remaining fragments.
+    /// </summary>
     private readonly HashSet<long> _sending = [];
 
     /// <summary>The total size of the payloads that are queued or being sent.</summary>
@@ -35,7 +40,7 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
     /// </summary>
     public TimeSpan ProgressAt { get; private set; }
 
-    /// <summary>True if outgoing fragments wait for room in the window.</summary>
+    /// <summary>True if outgoing fragments are queued, because as many as the window allows are sent and not acknowledged yet.</summary>
     public bool AreWaiting => Outgoing.AreWaiting;
 
     /// <summary>The bytes of outgoing and partly received payloads that this link keeps in memory.</summary>
@@ -49,8 +54,8 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
         field ??= new(new FragmentWindow(1, settings.FragmentsInFlight), transmit, () => ProgressAt, SizeClasses);
 
     /// <summary>
-    /// Sends an ordinary batch, after any payloads that must keep their order. Returns true if it has left at once, and false if it waits
-    /// for those.
+    /// Sends a batch that needs no fragments. Returns true if it has left at once, and false if it waits behind a large payload that no
+    /// later batch may overtake.
     /// </summary>
     public bool Send(TBatch batch) => Outgoing.Send(batch, FrameLane.Forward);
 
@@ -89,7 +94,10 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
         return _incoming.TryAdd(body, out whole, out error);
     }
 
-    /// <summary>Records a fragment that has arrived but is not wanted. It still counts as progress for the payloads behind it.</summary>
+    /// <summary>
+    /// Records the arrival of a fragment that is not wanted. It still counts as progress, so that the calls whose payloads are queued
+    /// behind it do not time out.
+    /// </summary>
     public void Skip(TimeSpan now) => ProgressAt = now;
 
     /// <summary>Stops sending the remaining fragments of this request's payload.</summary>
@@ -103,7 +111,7 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
     }
 
     /// <summary>
-    /// Drops everything that waits to be sent and empties the window, because the outstanding acknowledgements will not come.
+    /// Drops everything that waits to be sent, and forgets the unacknowledged fragments. Called when their acknowledgements will not come.
     /// </summary>
     public void Reset() => Outgoing.Clear();
 }

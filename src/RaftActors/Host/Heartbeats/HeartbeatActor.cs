@@ -26,8 +26,8 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     private const int BeatsPerTimeout = 4;
 
     /// <summary>
-    /// The fraction of <c>election-timeout-min</c> after which an active member is told that its peer is silent. It is two and a half
-    /// intervals, so two heartbeats are missing.
+    /// The fraction of <c>election-timeout-min</c> without a node heartbeat after which an active (not quiesced) member is told that its
+    /// peer is silent. It is two and a half heartbeat intervals, so two heartbeats are missing.
     /// </summary>
     private const double SilentAfter = 2.5 / BeatsPerTimeout;
 
@@ -43,7 +43,9 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     /// <summary>The local members that have registered because they lead or follow, by stream and id.</summary>
     private readonly Dictionary<(StreamId Stream, NodeId Member), WatchedMember> _members = [];
 
-    /// <summary>The other nodes on which a registered member has a peer, by address.</summary>
+    /// <summary>
+    /// The other nodes with which heartbeats are exchanged, by address: those on which a local member has its leader or a follower.
+    /// </summary>
     private readonly Dictionary<string, Neighbour> _neighbours = [];
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -120,8 +122,8 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     }
 
     /// <summary>
-    /// Registers a local member with its peers, replacing its earlier registration. If heartbeats are needed for it, because it is quiesced
-    /// or shares a peer's node with another member, the timer is started or sped up as necessary.
+    /// Registers a local member with its leader or followers, replacing its earlier registration. If it needs node heartbeats, because it
+    /// is quiesced or another local member has a peer on the same node, the timer is started or sped up as necessary.
     /// </summary>
     private void Register(WatchMember member)
     {
@@ -252,8 +254,9 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     }
 
     /// <summary>
-    /// Adds a member to the next heartbeat for each of its peers' nodes. A quiesced member is always named. An active one is named only if
-    /// it is not stuck, the node is shared with another member, and the peer's release reads node heartbeats.
+    /// Adds a member to the next heartbeat for each of its peers' nodes, which tells them that it is alive. A quiesced member is always
+    /// named. An active one is named only if its core has run recently, several local members have peers on that node, and the peer's
+    /// release reads node heartbeats.
     /// </summary>
     private static void AddToHeartbeats(WatchedMember watched, TimeSpan now)
     {
@@ -307,8 +310,8 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     }
 
     /// <summary>
-    /// Sends a neighbour the heartbeat for these members, which are all active or all quiesced, and empties the list for the next tick. A
-    /// shared neighbour is also told which interval this node needs.
+    /// Sends another node the heartbeat that names these local members as alive, and empties the list for the next tick. They are all
+    /// active or all quiesced. A node with which several streams are shared is also told which interval this node needs.
     /// </summary>
     private void Send(Neighbour neighbour, List<AliveMember> members, bool areActive)
     {
@@ -445,7 +448,10 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     /// <param name="Watch">Tracks when each peer was last heard while the member is quiesced; null while it is active.</param>
     private sealed record WatchedMember(WatchMember Member, Peer[] Peers, QuiescenceWatch? Watch)
     {
-        /// <summary>True if node heartbeats are sent for this member: it is quiesced, or one of its peers is on a shared node.</summary>
+        /// <summary>
+        /// True if node heartbeats are sent for this member: it is quiesced and has peers, or one of its peers is on a node with which this
+        /// one shares several streams.
+        /// </summary>
         public bool NeedsHeartbeats => (Watch is not null && Peers.Length > 0) || Array.Exists(Peers, static peer => peer.Node.IsShared);
 
         /// <summary>

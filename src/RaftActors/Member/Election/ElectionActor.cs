@@ -20,7 +20,10 @@ internal sealed class ElectionActor(
     /// <summary>The message of the retry timer: the vote request is due again for the peers that have not answered.</summary>
     private static readonly object RetryTick = new();
 
-    /// <summary>The channels to the peers, through which vote requests are sent. Replaced by each <see cref="ChannelsChanged"/>.</summary>
+    /// <summary>
+    /// The actor that sends messages to each peer (its channel), through which vote requests go. Replaced by each
+    /// <see cref="ChannelsChanged"/>.
+    /// </summary>
     private FrozenDictionary<NodeId, IActorRef> _channels = channels();
 
     /// <summary>
@@ -131,8 +134,8 @@ internal sealed class ElectionActor(
     }
 
     /// <summary>
-    /// Starts or restarts one of the protocol's timers. Its deadline and generation are kept in the state, for the tick and for a restart
-    /// of this actor.
+    /// Starts or restarts one of the protocol's timers, such as the election timeout. The state keeps its deadline, for a restart of this
+    /// actor, and its generation: the number by which the core tells this start's tick from an outdated one.
     /// </summary>
     private void StartTimer(Effect.StartTimer start)
     {

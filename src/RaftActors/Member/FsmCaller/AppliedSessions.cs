@@ -12,23 +12,31 @@ internal sealed class AppliedSessions(IActorRef node, ResultCache cache, ICoreWa
     /// </summary>
     private readonly ResultCache.Part _largeResults = new(cache);
 
-    /// <summary>The session times that the node was last told.</summary>
+    /// <summary>
+    /// The latest report to the node's actor: the sessions' current time, and when the leader should next write the time into the log so
+    /// that sessions expire. It is kept so that only changes are reported.
+    /// </summary>
     private SessionsReport _reported = new(TimeSpan.Zero, null);
 
-    /// <summary>True if the node has to be told the session times again, because they have changed or the table was replaced.</summary>
+    /// <summary>
+    /// True if the node's actor has to be told again when sessions need a new timestamp in the log to expire, because the table's times
+    /// have changed or the table was replaced.
+    /// </summary>
     private bool _isReportDue;
 
     /// <summary>The sessions as of the applied index, with the results that they remember for retries.</summary>
     public SessionTable Table { get; private set; } = new();
 
     /// <summary>
-    /// A log index after which no entry has changed the table, so that the table is also valid for a snapshot at any later applied index.
+    /// A log index after which no entry has changed the session table. Only the current table exists, so a snapshot for an index before
+    /// this one cannot be taken.
     /// </summary>
     public LogIndex UnchangedSince { get; private set; }
 
     /// <summary>
-    /// Passes a run through the session table before it is applied, and returns which commands the state machine gets. It also expires old
-    /// results in the node's cache.
+    /// Passes a range of committed entries through the session table before it is applied, and returns which commands the state machine
+    /// gets, so that none is applied twice. It also expires old results in the node's cache. <paramref name="allowsCurrentFormat"/> tells
+    /// clients that open a session that all members read the current format of typed commands.
     /// </summary>
     public SessionPass Begin(ApplyRun run, bool allowsCurrentFormat)
     {

@@ -18,7 +18,10 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// </remarks>
 internal sealed record ApplyMode
 {
-    /// <summary>The mode of normal operation, in which a state machine starts, and to which every completed detour returns.</summary>
+    /// <summary>
+    /// The mode of normal operation. A state machine starts in it, and returns to it after a snapshot load, a pause, a rewind or a
+    /// migration.
+    /// </summary>
     public static readonly ApplyMode Initial = new(Applying);
 
     private ApplyMode(ApplyState state) => State = state;
@@ -26,16 +29,25 @@ internal sealed record ApplyMode
     /// <summary>The current state of the apply path.</summary>
     public ApplyState State { get; private init; }
 
-    /// <summary>The command that has thrown. Set exactly in <see cref="Paused"/>.</summary>
+    /// <summary>
+    /// The command whose handler has thrown, at which applying waits for the leader's decision. Null except in <see cref="Paused"/>.
+    /// </summary>
     public CommandFailure? Command { get; private init; }
 
-    /// <summary>The open attempt. Set from <see cref="BeginMigration"/> until the attempt is kept or undone, or the mode fails.</summary>
+    /// <summary>
+    /// The application's migration to a new version that is being tried before the entry that raises the version is committed. Set from
+    /// <see cref="BeginMigration"/> until its result is kept or undone, or the mode fails; otherwise null.
+    /// </summary>
     public MigrationAttempt? Migration { get; private init; }
 
-    /// <summary>The object in memory holds a migration whose raise is not applied. False again once a rewind replaces the object.</summary>
+    /// <summary>
+    /// True if a migration has changed the application's object in memory, and the log entry that raises the version is not applied yet.
+    /// The object then differs from a replay of the log, and must not be compared with one. False again once that entry is applied, or a
+    /// rebuilt object replaces this one.
+    /// </summary>
     public bool IsMemoryAhead { get; private init; }
 
-    /// <summary>The first failure. Set exactly in <see cref="Failed"/>.</summary>
+    /// <summary>The first exception that has stopped the state machine. Null except in <see cref="Failed"/>.</summary>
     public Exception? Failure { get; private init; }
 
     /// <summary>True if committed entries may be applied now.</summary>
@@ -67,7 +79,7 @@ internal sealed record ApplyMode
     /// <summary>Returns the mode that waits for the leader's decision about a command that threw.</summary>
     public ApplyMode Pause(CommandFailure command) => Move(State is Applying, new(Paused) { Command = command });
 
-    /// <summary>Returns to normal operation after a pause whose command has left nothing to undo.</summary>
+    /// <summary>Returns to normal operation after a pause at a command that threw, if that command has left no changes to undo.</summary>
     public ApplyMode Skip() => Move(State is Paused, Initial);
 
     /// <summary>Returns the mode in which a new object replays the log, to undo a failed command or the open migration.</summary>
@@ -75,7 +87,9 @@ internal sealed record ApplyMode
         State is Applying or Paused or Rewinding or Migrating or AwaitingRaise or UndoingMigration,
         new(Migration is null ? Rewinding : UndoingMigration) { Migration = Migration });
 
-    /// <summary>Returns to normal operation after a rewind has reached the applied index.</summary>
+    /// <summary>
+    /// Returns to normal operation after a rewind: a new object of the state machine has replayed the log up to the applied index.
+    /// </summary>
     public ApplyMode EndRewind() => Move(State is Rewinding or UndoingMigration, Initial);
 
     /// <summary>
@@ -89,11 +103,14 @@ internal sealed record ApplyMode
     public ApplyMode AwaitRaise() => Move(State is Migrating, this with { State = AwaitingRaise });
 
     /// <summary>
-    /// Returns the mode in which the migration is kept, because its version raise is committed, and the entries up to that are applied.
+    /// Returns the mode in which the result of a migration that ran in advance is kept, because the entry that raises the version is
+    /// committed. The entries up to that one are applied next.
     /// </summary>
     public ApplyMode KeepMigration() => Move(State is AwaitingRaise, this with { State = Raising, Migration = null });
 
-    /// <summary>Returns to normal operation after the version raise of a kept migration is applied.</summary>
+    /// <summary>
+    /// Returns to normal operation once the entry that raises the version is applied, after a migration that ran in advance and was kept.
+    /// </summary>
     public ApplyMode EndRaise() => Move(State is Raising, Initial);
 
     /// <summary>Returns to normal operation without the migration. It has changed only a store, whose transaction is rolled back.</summary>

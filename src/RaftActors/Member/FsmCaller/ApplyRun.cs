@@ -23,14 +23,16 @@ internal sealed record ApplyRun(EntryBatch Batch, LogIndex From, LogIndex To, Pe
     /// <summary>The number of entries in the run.</summary>
     public int Entries => (int)(To - From) + 1;
 
-    /// <summary>Returns the same range without its clients, in the form that the features use.</summary>
+    /// <summary>
+    /// Returns the same range of entries without its waiting clients, as the <c>RaftActors.Features</c> library takes it.
+    /// </summary>
     public EntryRun ToEntryRun() => new(Batch, From, To);
 
     /// <summary>
-    /// Answers the waiting clients of a run that this member will not finish applying. They are told that the outcome is unknown, because
-    /// the entries are committed but have no result. Only after <paramref name="appliedTo"/>, if the state machine has reported it, are
-    /// they told "committed, not applied". That excludes commands of sessions, which another member may find to be duplicates, and a member
-    /// that will retry by itself.
+    /// Answers the waiting clients of entries that this member will not finish applying. They are told that the outcome is unknown, because
+    /// the entries are committed but have no result. If <paramref name="appliedTo"/> gives the exact last applied index, the clients of
+    /// later entries are told "committed, not applied" instead. Commands of sessions are exempt from that, since another member may find
+    /// them to be duplicates, and so are those that a member will retry by itself.
     /// </summary>
     public void Abandon(string reason, LogIndex? appliedTo = null)
     {

@@ -21,7 +21,10 @@ internal enum ApplyState
     /// <summary>The migration has succeeded. The next entry that changes the state decides whether its result is kept.</summary>
     AwaitingRaise,
 
-    /// <summary>The migration's result is kept. Entries up to the raise are being applied, and the raise will not migrate again.</summary>
+    /// <summary>
+    /// The result of a migration that ran in advance is kept. The entries up to the one that raises the version are being applied, and that
+    /// one will not migrate again.
+    /// </summary>
     Raising,
 
     /// <summary>A new object replays the log up to the applied index, to undo a migration.</summary>

@@ -15,17 +15,24 @@ internal sealed record CommandFailure(ApplyRun Run, SessionPass? Pass, Exception
     /// </summary>
     private const int MaxReasonLength = 300;
 
-    /// <summary>The runs that follow the interrupted call in the same batch. They are applied when the pause ends.</summary>
+    /// <summary>
+    /// The committed entries that were delivered together with the failed command, and come after the interrupted call of the state
+    /// machine. They are applied when the pause at that command ends.
+    /// </summary>
     public List<ApplyRun> Later { get; } = [];
 
     /// <summary>The failure as the caller is told it. The leader's text replaces this member's, so that all store the same reply.</summary>
     public required string Reason { get; set; }
 
-    /// <summary>How long the call to the state machine ran before it threw.</summary>
+    /// <summary>
+    /// How long the call to the state machine ran before it threw. The leader counts this time against a command that fails again and
+    /// again, and refuses it while it is over its share.
+    /// </summary>
     public required TimeSpan Cost { get; init; }
 
     /// <summary>
-    /// When this member learned that the command is skipped. The time from then until applying resumes is added to the command's cost.
+    /// When this member learned that the failed command is skipped. The time from then until applying resumes, which is spent on restoring
+    /// the state, counts as part of what that command has cost the stream.
     /// </summary>
     public TimeSpan DecidedAt { get; set; }
 

@@ -19,8 +19,8 @@ internal sealed class CommandRunner(
     QueryRunner queries, bool publishesCommits)
 {
     /// <summary>
-    /// The last entry that the state holds after the state machine has rolled entries back; null if it has not. The clients of later
-    /// entries can be told for certain that those were not applied.
+    /// The last entry that the state holds after the state machine has declared the following ones as not applied (a rollback); null if it
+    /// has not. The clients of later entries can then be told for certain that those were not applied.
     /// </summary>
     private LogIndex? _rolledBackTo;
 
@@ -33,7 +33,8 @@ internal sealed class CommandRunner(
     private CrashGuard? Crashes => context.Self.Crashes;
 
     /// <summary>
-    /// Applies newly committed runs. A state on disk begins a transaction for them, or continues the one that it holds open.
+    /// Applies newly committed ranges of entries (runs), and answers their clients. A state on disk begins a transaction for them, or
+    /// continues the one that it holds open.
     /// </summary>
     public void Apply(IReadOnlyList<ApplyRun> runs)
     {
@@ -168,9 +169,9 @@ internal sealed class CommandRunner(
     }
 
     /// <summary>
-    /// Stops the state machine at a command that threw and is not skipped. A member that runs only SQL asks for another member's state
-    /// whatever the verdict, because it may learn only later that another member has applied the command. Until then it counts as failed,
-    /// so that an operator can skip the entry.
+    /// Stops the state machine at a command that threw and that the leader does not skip. A member whose state machine runs only SQL also
+    /// asks for a copy of another member's state, even if none is known to have applied the command yet, because it may learn that only
+    /// later. Until then it counts as failed, so that an operator can skip the entry.
     /// </summary>
     private void StopAt(CommandFailure failure, EndPause end)
     {
@@ -192,7 +193,8 @@ internal sealed class CommandRunner(
     }
 
     /// <summary>
-    /// Starts the rewind that the <see cref="ReplayGuard"/> needs to verify a replay, and afterwards applies the rest of these runs.
+    /// Rebuilds the state in a new object by replaying the log (a rewind), which the <see cref="ReplayGuard"/> has asked for to verify an
+    /// earlier replay. Afterwards it applies those entries of <paramref name="runs"/> that are not applied yet.
     /// </summary>
     private void ContinueAfterRewind(IReadOnlyList<ApplyRun> runs, LogIndex before)
     {
@@ -248,9 +250,10 @@ internal sealed class CommandRunner(
     }
 
     /// <summary>
-    /// Applies a run in as few calls as possible, until applying pauses or fails. The run is split where a feature has to see the state
-    /// between two entries, where an entry is skipped or needs its own transaction, and around an entry that is suspected of killing the
-    /// process.
+    /// Applies a range of committed entries in as few calls of the state machine as possible, until applying pauses or fails. The range is
+    /// split where a feature, such as the comparison of states, has to see the state between two entries, where an entry is skipped or
+    /// needs its own transaction, and around an entry that is suspected of killing the process. The state machine stops at an entry that
+    /// has killed the process too often.
     /// </summary>
     private void ApplyInParts(ApplyRun run)
     {
@@ -287,7 +290,8 @@ internal sealed class CommandRunner(
     }
 
     /// <summary>
-    /// Lets the features look at the state after a part of a run, unless a command has thrown and may have half changed it.
+    /// Lets the features, such as the comparison of states, look at the state between two calls of the state machine. Does nothing while
+    /// applying is paused at a command that threw, because that may have half changed the state.
     /// </summary>
     private void OnPartApplied()
     {
@@ -474,7 +478,8 @@ internal sealed class CommandRunner(
     }
 
     /// <summary>
-    /// Calls the state machine's <c>Apply</c> with these commands, if there are any, under the watch for calls that hang.
+    /// Calls the state machine's <c>Apply</c> with these commands and the effective version, under the watch for calls that hang. Does
+    /// nothing if <paramref name="entries"/> is null, which means that there are no commands.
     /// </summary>
     private void CallStateMachine(CommittedEntries? entries)
     {
@@ -534,7 +539,8 @@ internal sealed class CommandRunner(
     }
 
     /// <summary>
-    /// Completes the entries of an interrupted run that precede the index <paramref name="cut"/>, because those were applied.
+    /// Completes the entries before the index <paramref name="cut"/>, at which a call of the state machine threw or rolled back. Those were
+    /// applied, so the applied index advances and their clients are answered. Does nothing if there are none.
     /// </summary>
     private void CompleteBefore(LogIndex cut, ApplyRun run, SessionPass? pass)
     {

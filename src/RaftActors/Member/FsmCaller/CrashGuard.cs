@@ -18,8 +18,8 @@ namespace RaftActors.Internal.Members.FsmCaller;
 internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
 {
     /// <summary>
-    /// How many entries beyond its recovered log a former leader may have applied before they reached its own disk. Those are watched too,
-    /// up to this bound.
+    /// How many entries beyond the end of its recovered log a former leader is assumed to have applied before they reached its own disk.
+    /// One of those may have killed the process, so they are suspected like the entries in the log.
     /// </summary>
     private const int MaxAhead = 100_000;
 
@@ -35,13 +35,21 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     /// </summary>
     private Func<ulong> _build = null!;
 
-    /// <summary>This member's crash record; null until <see cref="Record"/> is first used.</summary>
+    /// <summary>
+    /// This member's crash record: how often its process has died, and in which calls. Null until <see cref="Record"/> is first used.
+    /// </summary>
     private CrashRecord? _record;
 
-    /// <summary>The turn that the current message holds or waits for among the node's suspected calls; null if it needs none.</summary>
+    /// <summary>
+    /// The current message's place in a node-wide reader-writer lock, which lets the last try of a call that is suspected of killing the
+    /// process run apart from other streams' suspects. Null if the message needs none.
+    /// </summary>
     private SuspectTurns.Turn? _turn;
 
-    /// <summary>The last entry that the previous process can have been applying when it died. Set by <see cref="OnRecovered"/>.</summary>
+    /// <summary>
+    /// The last entry that the previous process can have been applying when it died; later entries are never suspected of that. Set by
+    /// <see cref="OnRecovered"/>.
+    /// </summary>
     private EntryId _logEnd;
 
     /// <summary>
@@ -50,14 +58,14 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     private bool _isLogNew;
 
     /// <summary>
-    /// True once this instance is abandoned, and no longer changes marks. The record may then belong to the next instance, while a call of
-    /// this one can still return.
+    /// True once this instance of the state machine has ended or was abandoned, after which it no longer records calls in the crash record.
+    /// That may then belong to the next instance, while a call of this one can still return.
     /// </summary>
     private volatile bool _hasEnded;
 
     /// <summary>
-    /// True if the process has died while it tried an entry for the preview of a skip. The node's actor reads this after the state machine
-    /// has stopped.
+    /// True if the process has died while it ran an entry on trial, to show an operator what a skip would do, and that trial is therefore
+    /// not repeated. The node's actor reads this after the state machine has stopped.
     /// </summary>
     public bool HasDiedInTrial => _record?[WatchedCall.Trial].IsHeld == true;
 
@@ -73,7 +81,9 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     /// </summary>
     private CrashRecord Record => _record ??= Open();
 
-    /// <summary>Gives the guard what it needs from the state machine's mailbox, before the record is opened.</summary>
+    /// <summary>
+    /// Gives the guard the state machine's context and the hash of the build, which it needs before it opens the crash record.
+    /// </summary>
     /// <param name="context">The context of the state machine's mailbox, for logging.</param>
     /// <param name="build">Hashes the binaries, once the state machine exists.</param>
     public void Attach(CallerContext context, Func<ulong> build)
@@ -94,9 +104,9 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     }
 
     /// <summary>
-    /// Returns the task that the mailbox must await before it handles this message. It is complete unless the message holds a call that may
-    /// have killed the previous process: a suspect's last try runs apart from such calls of other streams. <see cref="EndTurn"/> must
-    /// follow the handling.
+    /// Returns the task that the mailbox must await before it handles this message. The last try of a call that is suspected of killing the
+    /// process must run apart from such calls of other streams, so that the right one is blamed. The task is already complete for a message
+    /// without a suspected call. <see cref="EndTurn"/> must follow the handling.
     /// </summary>
     public Task TakeTurnAsync(object message)
     {
@@ -111,7 +121,8 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     }
 
     /// <summary>
-    /// Releases the turn that <see cref="TakeTurnAsync"/> has taken, if any, so that suspected calls of other streams can run. Thread-safe.
+    /// Releases the node-wide lock that <see cref="TakeTurnAsync"/> has taken, if any, so that other streams can make their calls that are
+    /// suspected of killing the process. Thread-safe.
     /// </summary>
     public void EndTurn()
     {
@@ -164,8 +175,8 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     }
 
     /// <summary>
-    /// Records each of these entries in the crash file as the state machine reaches it, until the result is disposed. Returns null if they
-    /// need no marks, as on a node that has not crashed.
+    /// Records each of these entries in the crash file as the state machine reaches it, until the result is disposed. If the process dies
+    /// meanwhile, the next one knows which entry to suspect. Returns null if no record is needed, as on a node that has not crashed.
     /// </summary>
     public IDisposable? Watch(ApplyRun run, CommittedEntries entries, bool isTyped)
     {
@@ -181,19 +192,24 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         return call;
     }
 
-    /// <summary>Records in the crash file that this entry is being tried for the preview of a skip, until the result is disposed.</summary>
+    /// <summary>
+    /// Records in the crash file, until the result is disposed, that this entry is run on trial to show an operator what a skip would do.
+    /// If the process dies meanwhile, the next one knows that the trial was the cause.
+    /// </summary>
     public IDisposable WatchTrial(EntryId entry) => new MarkedCall(this, Record[WatchedCall.Trial], entry);
 
     /// <summary>
-    /// Records in the crash file that the migration to this version runs, until the result is disposed. If this build has applied the
-    /// <paramref name="raise"/> entry before, it counts as a replay, and the result may be null. Throws if the call is held.
+    /// Records in the crash file that the migration to this version runs, until the result is disposed, so that a crash can be attributed
+    /// to it. If this build has applied the entry that raises the version (<paramref name="raise"/>) before, it counts as a replay. The
+    /// result is null if no record is needed. Throws if the call has killed the process too often to be made again.
     /// </summary>
     public IDisposable? WatchMigration(int version, EntryId raise) =>
         IsReplay(raise) ? Watch(WatchedCall.Replay, raise) : Watch(WatchedCall.Migration, version);
 
     /// <summary>
-    /// Records in the crash file that a call without an entry runs, until any thread disposes the result. <paramref name="number"/> tells
-    /// such calls apart, like a migration's version. Returns null if this kind of call needs no mark now.
+    /// Records in the crash file that a call other than a command runs, such as a hash or a snapshot, until any thread disposes the result.
+    /// A crash meanwhile is attributed to it. <paramref name="number"/> tells such calls apart, like a migration's version. Returns null if
+    /// this kind of call need not be recorded now.
     /// </summary>
     /// <exception cref="CallHeldException">The call must not be made.</exception>
     public IDisposable? Watch(WatchedCall kind, long number = 1) => Watch(kind, new EntryId(Term.Zero, new LogIndex(number)));
@@ -263,7 +279,7 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
 
     /// <summary>
     /// Records a clean end after the state machine's last call has returned, so that the next process counts no crash. If the stream was
-    /// stopped on purpose, its next start tries held calls once more.
+    /// stopped on purpose, its next start tries once more the calls that are blocked for having killed the process.
     /// </summary>
     public void End()
     {
@@ -280,8 +296,8 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     }
 
     /// <summary>
-    /// Detaches this instance from the record and releases its turn. The marks stay as they are, because a call that has not returned may
-    /// be in <see cref="Environment.Exit"/>. Thread-safe.
+    /// Stops recording this state machine's calls in the crash record, and lets other streams' suspected calls run. A call that is recorded
+    /// as running stays so, because it may be in <see cref="Environment.Exit"/>. Thread-safe.
     /// </summary>
     public void Abandon()
     {
@@ -295,7 +311,10 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     /// </summary>
     private static bool Covers(EntryId last, EntryId entry) => entry.Term <= last.Term && entry.Index <= last.Index;
 
-    /// <summary>True if this build of the application has already applied the entry on this member.</summary>
+    /// <summary>
+    /// True if this build of the application has already applied the entry on this member. A crash while it is applied again is weaker
+    /// evidence against the entry, and is counted separately.
+    /// </summary>
     private bool IsReplay(EntryId entry) => Covers(Record.AppliedByBuild, entry);
 
     /// <summary>
@@ -319,7 +338,8 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     private bool IsMarking(CallMark mark) => Record.DeathsAtStart >= mark.UnmarkedDeaths || mark.Deaths > 0;
 
     /// <summary>
-    /// Returns the mark in which applying this entry is recorded, that for replays or that for new commands; null if the entry needs none.
+    /// Returns the slot of the crash record in which this entry is noted while it is applied, so that a crash can be attributed to it.
+    /// Replays and new commands have separate slots. Null if the entry need not be noted.
     /// </summary>
     private CallMark? MarkOf(EntryId entry)
     {
@@ -353,7 +373,10 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     private bool HasWatchedCommand(object message) => Record.Deaths > 0 && message is ApplyRuns apply
         && apply.Runs.Any(run => IsWatched(new(run.Batch.Term, run.From)) && !IsReplay(new(run.Batch.Term, run.To)));
 
-    /// <summary>True if handling the message may make a suspected call that will be held if the process dies in it once more.</summary>
+    /// <summary>
+    /// True if handling the message may make a call that is suspected of killing the process, and that is blocked if the process dies in it
+    /// once more.
+    /// </summary>
     private bool IsLastTry(object message) => message switch
     {
         CaptureSnapshot => Record[WatchedCall.Save].IsLastTry,
@@ -422,17 +445,22 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     {
         private readonly CrashGuard _guard;
 
-        /// <summary>The place in the crash record for calls of this kind.</summary>
+        /// <summary>
+        /// The slot of the crash record for this kind of call, which names the running call and the one that is suspected of earlier
+        /// crashes.
+        /// </summary>
         private readonly CallMark _mark;
 
         /// <summary>
-        /// The call that was suspected when this one began, which <see cref="Dispose"/> restores; zero if there was none.
+        /// The call that was suspected of killing the process when this one began; zero if there was none. This call may take its place in
+        /// the crash record while it runs, and <see cref="Dispose"/> puts it back.
         /// </summary>
         private readonly EntryId _suspect;
 
         /// <summary>
-        /// Records the call as running. With <paramref name="becomesSuspect"/>, it takes the suspect's place meanwhile, so that a crash in
-        /// it counts as the suspect's last try.
+        /// Records the call as running in the crash file, so that a death of the process is attributed to it. With
+        /// <paramref name="becomesSuspect"/>, it replaces the suspected call meanwhile, so that a crash in it counts as that one's last
+        /// try.
         /// </summary>
         public MarkedCall(CrashGuard guard, CallMark mark, EntryId call, bool becomesSuspect = false)
         {

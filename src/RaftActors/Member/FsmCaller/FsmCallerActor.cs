@@ -27,7 +27,9 @@ internal sealed class FsmCallerActor(StreamLink link, NodeEnvironment environmen
         mailbox.Start(new MachineCaller(context, environment, Context.System.Scheduler), Context.Dispatcher, Self);
     }
 
-    /// <summary>Closes the mailbox, which drops its waiting messages. The stream's actor has the last calls made afterwards.</summary>
+    /// <summary>
+    /// Closes the mailbox, which drops its waiting messages. The stream's actor has the state machine shut down afterwards.
+    /// </summary>
     protected override void PostStop() => mailbox.Close();
 
     /// <summary>

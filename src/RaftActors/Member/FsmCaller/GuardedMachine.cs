@@ -25,11 +25,14 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     /// <summary>The state machine; null until <see cref="Create"/> has succeeded.</summary>
     private IStateMachine? _machine;
 
-    /// <summary>Raised once when the state machine stops because of a failure, before the node learns of it.</summary>
+    /// <summary>
+    /// Raised once when the state machine stops because of a failure, before the node learns of it, so that waiting reads are refused.
+    /// </summary>
     public event Action? Failed;
 
     /// <summary>
-    /// Raised when a change of the mode ends the open migration attempt, because it was kept or undone, or the state machine failed.
+    /// Raised when a migration that was tried in advance of its log entry is over: its result was kept or undone, or the state machine
+    /// failed.
     /// </summary>
     public event Action? MigrationClosed;
 
@@ -111,8 +114,9 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     }
 
     /// <summary>
-    /// Replaces the application's object of a typed state machine with a new one, for a rewind. The state machine stops if the new object
-    /// is not empty.
+    /// Shuts down the application's object of a typed state machine, and replaces it with a new one from the factory, into which the state
+    /// is then rebuilt to undo a command or a migration. The state machine stops if the new object is not empty, or if the factory returns
+    /// the same object and no state will be loaded into it.
     /// </summary>
     /// <param name="loadsState">True if the object will load a snapshot or a copy, so that the factory may return the same one.</param>
     public void Renew(bool loadsState)
@@ -130,8 +134,9 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     }
 
     /// <summary>
-    /// Checks that a restart of the member would give a byte state machine a new object, by calling the factory once as a test. If it
-    /// returns the same object, the state machine stops with this reason.
+    /// Checks that a restart of the member would give a byte state machine a new object, and so undo the changes to the present one. It
+    /// calls the factory once as a test, and shuts that object down. If the factory returns the object in use, the state machine stops with
+    /// this reason.
     /// </summary>
     public void RequireNewObject(string reason)
     {
@@ -203,7 +208,8 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
 
     /// <summary>
     /// Stops the state machine because of an exception. The type of the exception decides the member's health and the message: a state that
-    /// only another build can read needs an upgrade, and anything else is a failure. <see cref="ApplyFailed"/> explains the arguments.
+    /// only another build can read needs an upgrade, and anything else is a failure. <paramref name="suspects"/> are the entries that may
+    /// be to blame, and <paramref name="isExact"/> means that no entry after the applied index has changed the state.
     /// </summary>
     public void Fail(string reason, Exception cause, ApplyRun? suspects = null, bool isExact = false)
     {

@@ -19,8 +19,9 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
     private (NodeId Leader, Term Term)? _following;
 
     /// <summary>
-    /// True from <see cref="Dismiss"/> on a leader until <see cref="Introduce"/>. The old object has had its <c>OnLeaderStop</c>, and the
-    /// new one no <c>OnLeaderStart</c> yet, so neither may get another stop.
+    /// True while a leader's state machine object is being replaced with a rebuilt one, from <see cref="Dismiss"/> until
+    /// <see cref="Introduce"/>. The old object has had its <c>OnLeaderStop</c>, and the new one no <c>OnLeaderStart</c> yet, so neither may
+    /// get another stop.
     /// </summary>
     private bool _isBeingReplaced;
 
@@ -52,8 +53,9 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
     }
 
     /// <summary>
-    /// Calls <c>OnLeaderStart</c> if this member leads in <paramref name="term"/>, is no caretaker, and has not announced it yet. Called
-    /// when a no-op of that term is applied, because the state then holds all entries of earlier terms.
+    /// Calls <c>OnLeaderStart</c> if this member leads in <paramref name="term"/> and has not announced it yet. It does nothing for a
+    /// caretaker, a leader that serves no clients and only transfers its leadership. Called when a no-op of that term is applied, because
+    /// the state then holds all entries of earlier terms.
     /// </summary>
     public void Begin(IStateMachine machine, Term term)
     {
@@ -80,7 +82,8 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
     }
 
     /// <summary>
-    /// Calls <c>OnLeaderStart</c> on the object that replaces a dismissed one, if the member leads. Called when that object is up to date.
+    /// Calls <c>OnLeaderStart</c> on a rebuilt state machine object that replaces the previous one, if the member leads. Called when the
+    /// new object is up to date.
     /// </summary>
     public void Introduce(IStateMachine machine)
     {

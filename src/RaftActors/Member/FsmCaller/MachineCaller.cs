@@ -32,7 +32,10 @@ internal sealed class MachineCaller
     /// <summary>Applies committed entries, and answers their clients.</summary>
     private readonly CommandRunner _commands;
 
-    /// <summary>Runs the application's migrations. While one is open, it may intercept the messages that decide its fate.</summary>
+    /// <summary>
+    /// Runs the application's migrations to a new version. While one that ran in advance awaits its log entry, this part sees each message
+    /// first, to decide whether the result is kept or undone.
+    /// </summary>
     private readonly MigrationRunner _migrations;
 
     /// <summary>Holds reads until their index is applied, and then runs them.</summary>
@@ -78,7 +81,10 @@ internal sealed class MachineCaller
         _ => MachineCallKind.Callback,
     };
 
-    /// <summary>True if the call runs in the storage engine, and not in the application's code. Thread-safe.</summary>
+    /// <summary>
+    /// True if the call runs in the storage engine, and not in the application's code. If such a call hangs, the store cannot be closed.
+    /// Thread-safe.
+    /// </summary>
     public bool IsInStore(MachineCall call) => _machine.Store is not null && call.Kind is MachineCallKind.Store or MachineCallKind.Snapshot;
 
     /// <summary>
@@ -93,8 +99,8 @@ internal sealed class MachineCaller
     }
 
     /// <summary>
-    /// Shuts down in order, as the mailbox's last message: commits the store's open transaction, makes the state machine's last calls, and
-    /// fails the reads that still wait.
+    /// Shuts down in order, as the mailbox's last message: commits the store's open transaction, makes the state machine's final callbacks
+    /// such as <c>OnShutdown</c>, fails the reads that still wait, and records that the member has not crashed.
     /// </summary>
     public void End()
     {

@@ -24,8 +24,8 @@ internal sealed class MachineFeatures(
     CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<EndPause> endPause) : IMachine
 {
     /// <summary>
-    /// The time that is subtracted from the measured cost of the first state hash, which includes JIT compilation and the analysis of
-    /// types.
+    /// The time that is subtracted from the measured cost of the first state hash if that is computed at once. The first one includes JIT
+    /// compilation and the analysis of types, and would make hashing seem more expensive than it is.
     /// </summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
 
@@ -37,11 +37,14 @@ internal sealed class MachineFeatures(
     /// <summary>True once this instance has begun to hash the state, so that <see cref="WarmUp"/> applies only to the first hash.</summary>
     private bool _hasHashed;
 
-    /// <summary>Postpones snapshots while the previous build may come back and could not load them.</summary>
+    /// <summary>
+    /// Postpones snapshots during a deployment, while the application's previous build may come back and could not load them.
+    /// </summary>
     public SnapshotDeferral Deferral { get; } = new(context.Link, context.Log);
 
     /// <summary>
-    /// The features' part of the replicated state. <see cref="Start"/> sets it as soon as the state machine has been created.
+    /// The replicated state that the runtime's features, such as versions, timers and skips, keep beside the application's.
+    /// <see cref="Start"/> sets it as soon as the state machine has been created.
     /// </summary>
     public AppliedState State { get; private set; } = null!;
 
@@ -60,7 +63,9 @@ internal sealed class MachineFeatures(
 
     LogIndex IMachine.AppliedIndex => machine.Applied;
 
-    /// <summary>Creates the features' <see cref="State"/> for the state machine, which must exist by now.</summary>
+    /// <summary>
+    /// Creates the replicated state of the runtime's features, such as versions and timers. The state machine must exist by now.
+    /// </summary>
     public void Start() => State = new(
         this,
         MachineDescription.Of(machine.Instance),
@@ -112,8 +117,9 @@ internal sealed class MachineFeatures(
     void IMachine.OnVersionRaised(int previous, int current, EntryId entry) => Migrations.Raise(previous, current, entry);
 
     /// <summary>
-    /// Puts new rules of the log in force: publishes their version, switches the codec to them, and retries a snapshot that waited for
-    /// them. Throws if they name a build with its state in memory while this one's is on disk.
+    /// Puts in force the rules, such as the version and the schema, that an applied entry or a loaded state has set: publishes the version,
+    /// switches the codec to them, and retries a snapshot that waited for them. Throws if the rules were written by a build with its state
+    /// in memory, while this build's is on disk.
     /// </summary>
     void IMachine.Adopt(LogRules rules)
     {
@@ -198,8 +204,8 @@ internal sealed class MachineFeatures(
     }
 
     /// <summary>
-    /// Returns the entries that fire the timers due at <paramref name="now"/>, encoded so that the finalized build can read them.
-    /// <paramref name="whyWithheld"/> explains it if a due timer was left out.
+    /// Returns the entries that fire the timers due at <paramref name="now"/>. They are encoded so that the finalized build, to which a
+    /// deployment may still be rolled back, can read them. <paramref name="whyWithheld"/> explains it if a due timer was left out.
     /// </summary>
     List<byte[]> IMachine.CollectTimers(long now, out string? whyWithheld) =>
         FinalizedTimers.Collect(State.Tables!, machine.Typed!.Finalized, now, context.Link.Settings, out whyWithheld);

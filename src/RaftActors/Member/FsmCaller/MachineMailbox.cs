@@ -14,7 +14,8 @@ namespace RaftActors.Internal.Members.FsmCaller;
 internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecurringWork
 {
     /// <summary>
-    /// The marker message that shuts the state machine down. <see cref="TakeNext"/> returns it once, after <see cref="Stop"/>.
+    /// The marker message that shuts the state machine down with its final callbacks, such as <c>OnShutdown</c>. <see cref="TakeNext"/>
+    /// returns it once, after <see cref="Stop"/>.
     /// </summary>
     private static readonly object LastCalls = new();
 
@@ -22,7 +23,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     private readonly Lock _lock = new();
 
     /// <summary>
-    /// The tasks that were queued on this scheduler: the steps of <see cref="_runningTask"/>. They run before any message.
+    /// The continuations of the asynchronous message in progress, such as the loading of a snapshot. This mailbox is their task scheduler,
+    /// and runs them before any message.
     /// </summary>
     private readonly Queue<Task> _continuations = new();
 
@@ -30,7 +32,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     private Queue<object> _messages = new([new CreateStateMachine()]);
 
     /// <summary>
-    /// The messages that the current mode does not accept, oldest first. <see cref="Follow"/> looks at them again when the mode changes.
+    /// The messages that must wait in the current apply mode, such as reads while a snapshot loads, oldest first. <see cref="Follow"/>
+    /// looks at them again when the mode changes.
     /// </summary>
     private Queue<object> _stashed = new();
 
@@ -68,7 +71,10 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     /// <summary>Set by the first call of <see cref="Release"/>, so that an abandoned state machine is released only once.</summary>
     private bool _isReleasing;
 
-    /// <summary>Backs <see cref="HasEnded"/>: set after the last calls, after a release, or by a stop before the start.</summary>
+    /// <summary>
+    /// True once the state machine gets no more calls and its store is closed: after its shutdown, after it was abandoned and released, or
+    /// if the mailbox was stopped before it started. Other threads read it through <see cref="HasEnded"/>.
+    /// </summary>
     private volatile bool _hasEnded;
 
     /// <summary>The stages of the mailbox's life, in order.</summary>
@@ -82,7 +88,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         /// </summary>
         Closed,
 
-        /// <summary><see cref="Stop"/> was called: the state machine's last calls are next.</summary>
+        /// <summary><see cref="Stop"/> was called: the state machine's final callbacks, such as <c>OnShutdown</c>, are next.</summary>
         LastCallsDue,
 
         /// <summary>The last calls have begun, or the state machine was abandoned. Nothing more is delivered.</summary>
@@ -92,7 +98,10 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     /// <summary>Tracks which call the state machine is in, so that other threads can detect and abandon one that hangs.</summary>
     public CallbackWatch Calls => calls;
 
-    /// <summary>Answers the clients of applied entries. The node uses it directly, from its own thread, to withhold answers.</summary>
+    /// <summary>
+    /// Answers the clients of applied entries. The node's actor also uses it, from its own thread, to withhold the answers to entries that
+    /// the other members may still skip.
+    /// </summary>
     public ProposalAnswers Answers { get; } = new();
 
     /// <summary>Detects and holds a call that kills the process repeatedly. Null on a node that records no crashes.</summary>
@@ -174,7 +183,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     }
 
     /// <summary>
-    /// Returns a delivered message that has to wait for the next mode. It goes to the front of the stash, to keep its order.
+    /// Puts a message back that was delivered but cannot be handled during the open migration. It goes to the front of the stash, to keep
+    /// its order, and is delivered again after the next change of the apply mode.
     /// </summary>
     public void PutBack(object message)
     {
@@ -184,7 +194,10 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         }
     }
 
-    /// <summary>Runs work on the state machine's dispatcher, concurrently with the mailbox's messages.</summary>
+    /// <summary>
+    /// Runs work on the state machine's dispatcher, concurrently with the mailbox's messages. Reads during a migration use this where they
+    /// may not have a thread of their own, as in a simulation.
+    /// </summary>
     public void RunBeside(Action work) => _dispatcher!.Schedule(work);
 
     /// <summary>
@@ -210,7 +223,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     }
 
     /// <summary>
-    /// Drops the waiting messages, and schedules the state machine's last calls, which follow the call that is in progress.
+    /// Drops the waiting messages, and schedules the state machine's shutdown with its final callbacks, which follow the call that is in
+    /// progress. A mailbox that was never started ends at once.
     /// </summary>
     /// <param name="inline">
     /// True to make the calls on this thread if the mailbox is idle. A terminating actor system waits only for actors, and not for
@@ -229,7 +243,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
 
     /// <summary>
     /// Gives up on a state machine whose call hangs, or was abandoned for a skip, and closes its store from another thread so that a new
-    /// instance can open it. Does nothing if there is no such call.
+    /// instance can open it. Does nothing if there is no such call. The store stays open if the call is stuck in the store itself.
     /// </summary>
     public void ReleaseIfHung()
     {
@@ -339,8 +353,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     }
 
     /// <summary>
-    /// Runs one item: the last calls, an ordinary message, or a continuation. A continuation that completes <see cref="_runningTask"/>
-    /// unblocks the messages, and rethrows that task's exception.
+    /// Runs one item: the state machine's shutdown, an ordinary message, or a continuation of an asynchronous one. A continuation that
+    /// completes <see cref="_runningTask"/> unblocks the messages, and rethrows that task's exception.
     /// </summary>
     private void Deliver(object message)
     {
@@ -381,7 +395,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     }
 
     /// <summary>
-    /// Ends the mailbox of an abandoned state machine, and frees its store without any last calls. Only the first call frees it.
+    /// Ends the mailbox of a state machine that was abandoned in a call, and closes its store without any final callbacks. Only the first
+    /// call closes it.
     /// </summary>
     private void Release()
     {

@@ -12,10 +12,16 @@ internal sealed class ProposalAnswers : IAnswerGate
     /// <summary>Guards the gate, which the state machine's thread and the node's actor both use.</summary>
     private readonly Lock _lock = new();
 
-    /// <summary>Decides up to which index clients may be answered, and keeps the answers beyond that.</summary>
+    /// <summary>
+    /// Decides up to which index clients may be answered, and keeps the answers beyond that. Normally all pass. It is closed while this
+    /// member has promised not to acknowledge entries that the others may skip.
+    /// </summary>
     private readonly AnswerGate _gate = new();
 
-    /// <summary>The highest index whose answer is withheld; null if no client waits for one.</summary>
+    /// <summary>
+    /// The highest index of an applied entry whose answer is held back, because the other members may still skip it; null if no client
+    /// waits for such an answer.
+    /// </summary>
     public LogIndex? LastWithheld
     {
         get
@@ -26,8 +32,9 @@ internal sealed class ProposalAnswers : IAnswerGate
     }
 
     /// <summary>
-    /// Answers the clients of a run, or withholds the answers if the node has closed the gate. Called on the state machine's thread for
-    /// every applied run, also one without clients, because the gate tracks the applied index.
+    /// Answers the clients of applied entries, or withholds the answers if the node has closed the gate because the entries may still be
+    /// skipped. Called on the state machine's thread for all applied entries, also those without clients, because the gate tracks the
+    /// applied index.
     /// </summary>
     public void Give(ApplyRun run, SessionPass? pass, ClientThreads threads)
     {
@@ -50,7 +57,8 @@ internal sealed class ProposalAnswers : IAnswerGate
     }
 
     /// <summary>
-    /// Withholds the answers to all entries that are applied from now on. Returns the last applied entry; no later one has been answered.
+    /// Withholds the answers to all entries that are applied from now on, so that this member can promise that it has not acknowledged
+    /// them, and the others may skip one that throws. Returns the last applied entry; no later one has been answered.
     /// </summary>
     public LogIndex Close()
     {
@@ -58,21 +66,26 @@ internal sealed class ProposalAnswers : IAnswerGate
         return _gate.Close();
     }
 
-    /// <summary>Lets the answers up to this index through the closed gate, including those of entries that are not applied yet.</summary>
+    /// <summary>
+    /// Gives the withheld answers up to this index, and lets those through whose entries up to it are not applied yet. Answers to later
+    /// entries are still withheld.
+    /// </summary>
     public void Release(LogIndex upTo)
     {
         using Lock.Scope scope = _lock.EnterScope();
         _gate.Release(upTo);
     }
 
-    /// <summary>Gives all withheld answers, and withholds no more.</summary>
+    /// <summary>Gives the clients all answers that were withheld because their entries might be skipped, and withholds no more.</summary>
     public void Open()
     {
         using Lock.Scope scope = _lock.EnterScope();
         _gate.Open();
     }
 
-    /// <summary>Tells the clients of all withheld answers that their outcome is unknown.</summary>
+    /// <summary>
+    /// Tells the clients of all withheld answers that their outcome is unknown, because the other members may have skipped their entries.
+    /// </summary>
     public void Abandon()
     {
         using Lock.Scope scope = _lock.EnterScope();
@@ -85,7 +98,10 @@ internal sealed class ProposalAnswers : IAnswerGate
     /// </summary>
     private sealed class WithheldAnswers(ApplyRun run, SessionPass? pass) : IWithheldAnswers
     {
-        /// <summary>The last entry of the run. The answers are given when the gate is released up to it.</summary>
+        /// <summary>
+        /// The last of the entries whose answers are withheld here. They are given once the member may acknowledge entries up to this
+        /// index.
+        /// </summary>
         public LogIndex Index => run.To;
 
         /// <summary>True while a client of the run still waits; false when all have been answered, usually by their timeouts.</summary>

@@ -18,8 +18,8 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
 
     /// <summary>
     /// Runs one read on the state machine's own thread, and records its answer; the caller then delivers it with
-    /// <see cref="ClientAnswers.Deliver"/>. A read whose client has gone is not run, and a barrier needs no query. An operator's SQL is not
-    /// supported on this path.
+    /// <see cref="ClientAnswers.Deliver"/>. A read whose client has gone is not run, and one on a failed state machine is refused. A
+    /// barrier, which only waits for its index, needs no query. An operator's SQL is not supported on this path.
     /// </summary>
     public static void RunPlain(GuardedMachine machine, PendingRead read)
     {

@@ -35,8 +35,8 @@ internal sealed class SessionPass(SessionTable table, ResultCache.Part forgotten
         entry.Kind == EntryKind.Session || (entry.Kind == EntryKind.Normal && entry.SessionId != 0);
 
     /// <summary>
-    /// Passes the entries of a run through the session table, in order, before the state machine gets any of them. Returns the table's
-    /// decisions.
+    /// Passes a range of committed entries through the session table, in order, before the state machine gets any of them. That opens and
+    /// closes sessions, and detects repeated commands. Returns the table's decisions.
     /// </summary>
     /// <exception cref="RaftActorsException">This release cannot read a session entry. Continuing would make members differ.</exception>
     public static SessionPass Begin(SessionTable table, ResultCache.Part forgotten, ApplyRun run, bool allowsCurrentFormat)
@@ -180,8 +180,9 @@ internal sealed class SessionPass(SessionTable table, ResultCache.Part forgotten
     }
 
     /// <summary>
-    /// Applies a control entry, such as one that opens or closes a session, to the session table. The reply to an opening is the grant with
-    /// the session's limits.
+    /// Applies a control entry, such as one that opens or closes a session, to the session table. The reply to an opening tells the client
+    /// the session's limits, and whether all members read the current format of typed commands. Throws if this release cannot decode the
+    /// entry.
     /// </summary>
     private void ApplyControlEntry(int position, in LogEntry entry, bool allowsCurrentFormat)
     {
@@ -206,7 +207,10 @@ internal sealed class SessionPass(SessionTable table, ResultCache.Part forgotten
         /// <summary>The reply that the state machine has given; empty if it gave none.</summary>
         public ReadOnlyMemory<byte> Result { get; private set; }
 
-        /// <summary>Always 0, because this object is never reused for another entry.</summary>
+        /// <summary>
+        /// How often this receiver was reused for another entry, by which a pooled one recognizes a late reply. Always 0, because this
+        /// object is never reused.
+        /// </summary>
         public int ReuseCount => 0;
 
         /// <summary>Keeps the reply for the session table, and passes it on to the waiting client, if there is one.</summary>

@@ -18,7 +18,8 @@ internal sealed record ApplyRuns(IReadOnlyList<ApplyRun> Runs);
 internal sealed record RunReads(LogIndex Index, PendingRead[] Reads);
 
 /// <summary>
-/// From the state machine's mailbox to the node: the stand-in that answers reads during the open migration; null if there is none.
+/// From the state machine's mailbox to the node: the stand-in, which answers reads from the state before a migration while that runs; null
+/// if there is none.
 /// </summary>
 internal sealed record StandInChanged(StandIn? StandIn);
 
@@ -36,8 +37,8 @@ internal sealed record CompleteStatus(PendingStatus Request);
 
 /// <summary>
 /// From the node to the state machine's mailbox, in order with the committed entries: the member's role, term or leader has changed.
-/// <paramref name="IsCaretaker"/> is true for a leader that is about to transfer its leadership, whose state machine is not told that it
-/// leads.
+/// <paramref name="IsCaretaker"/> is true for a leader that is log-only or has an unusable state. It leads only until it can transfer its
+/// leadership, so its state machine is not told that it leads.
 /// </summary>
 internal sealed record RoleNotice(Role Role, Term Term, NodeId Leader, string Reason, bool IsCaretaker = false);
 
@@ -71,7 +72,10 @@ internal sealed record ApplyFailed(string Reason, Exception Cause, LogIndex Appl
     /// <summary>The entries of which one has stopped the state machine, and may be skipped; null if no entry is to blame.</summary>
     public ApplyRun? Suspects { get; init; }
 
-    /// <summary>Why a feature has stopped the state machine; null if none has.</summary>
+    /// <summary>
+    /// Why the runtime has stopped the state machine, such as a state that differs from the other members'. It decides whether the state is
+    /// rebuilt without an operator. Null for an ordinary failure.
+    /// </summary>
     public StopCause? StopCause { get; init; }
 
     /// <summary>True if the state on disk is damaged and was marked so. A restart then fetches another copy.</summary>

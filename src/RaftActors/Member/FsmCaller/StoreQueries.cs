@@ -24,7 +24,10 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
     /// </summary>
     private const int MaxPerMember = 8;
 
-    /// <summary>No query is started on a thread of its own while this many read views are open in the whole process.</summary>
+    /// <summary>
+    /// No query is started on a thread of its own while this many read views are open in the whole process. A read view is a connection to
+    /// a store through which one query reads concurrently with commands.
+    /// </summary>
     private const int MaxInProcess = 32;
 
     /// <summary>
@@ -47,7 +50,8 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
     private static int _openViewsInProcess;
 
     /// <summary>
-    /// The batches of reads that may run now, oldest first. The first one may be partly done; see <see cref="_nextInBatch"/>.
+    /// The batches of reads whose read index is applied and that may run now, oldest first. The first one may be partly done; see
+    /// <see cref="_nextInBatch"/>.
     /// </summary>
     private readonly Queue<PendingRead[]> _due = [];
 
@@ -275,8 +279,10 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
     private bool PrefersOwnThread(QueryProfile profile) => !profile.IsExpectedShort && profile.WhyInTurn is null && HasThreads;
 
     /// <summary>
-    /// True if a query of this type must not start yet. It waits while a background query uses the same mutable fields. If it needs its own
-    /// thread, it also waits for a query that has only just started, and, if known to be long, for the store or for capacity.
+    /// True if a query of this type must not start yet. It waits while a background query uses the same mutable fields. If it would get a
+    /// thread of its own, it also waits for a background query that has only just started, and, if known to be long, until the store can
+    /// open another read view. If the limits allow no more background queries, it waits only if its type last ran very long or is running
+    /// already; otherwise it runs on the mailbox's thread.
     /// </summary>
     private bool MustWait(QueryProfile profile)
     {
@@ -319,7 +325,8 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
     }
 
     /// <summary>
-    /// False while the store catches up on work that earlier read views have held up, so that a long query should not open another yet.
+    /// True if a long query may open a read view now. False while the store catches up on work that earlier views have held up, and if the
+    /// store has just failed but the state machine is not stopped yet.
     /// </summary>
     private bool IsStoreReady()
     {

@@ -24,7 +24,10 @@ internal sealed class StoreQuery(StoreQueries owner, GuardedMachine machine) : I
     /// </summary>
     private static readonly TimeSpan MoveAfter = 2 * QueryProfile.Long;
 
-    /// <summary>The encoding for the answer, captured at <see cref="Begin"/> because commands may change it while the query runs.</summary>
+    /// <summary>
+    /// The names of types and members with which the answer is encoded, so that the application's previous build can read it during a
+    /// deployment; null for this build's own. Captured at <see cref="Begin"/>, because commands may change it while the query runs.
+    /// </summary>
     private FinalizedForm? _form;
 
     /// <summary>The applied index at <see cref="Begin"/>: the state that the query sees, and that its answer names.</summary>
@@ -37,16 +40,21 @@ internal sealed class StoreQuery(StoreQueries owner, GuardedMachine machine) : I
     private long _start;
 
     /// <summary>
-    /// The id of the thread that ran the mailbox at <see cref="Begin"/>. Only a call on that thread may move the query off the mailbox.
+    /// The id of the thread that ran the mailbox at <see cref="Begin"/>. A query that turns out long keeps that thread while the mailbox
+    /// continues on another, so only a call on that thread may begin this switch.
     /// </summary>
     private int _thread;
 
-    /// <summary>The running time at which the query next tries to get a read view. It doubles after each failed try.</summary>
+    /// <summary>
+    /// The running time at which a query that blocks commands next tries to switch to a read view of the store, so that they can continue.
+    /// It doubles after each failed try.
+    /// </summary>
     private TimeSpan _moveAt;
 
     /// <summary>The failure that the caller gets once the query has been told to stop; null until then.</summary>
     private ReadFailed? _interrupted;
 
+    /// <summary>True once a background query has finished. Volatile, because its own thread writes it and the mailbox reads it.</summary>
     private volatile bool _hasEnded;
 
     /// <summary>The read whose query this runs. Set from <see cref="Begin"/> until <see cref="Complete"/>.</summary>
@@ -183,5 +191,6 @@ internal sealed class StoreQuery(StoreQueries owner, GuardedMachine machine) : I
         owner.OnMoved(this);
     }
 
+    /// <summary>Creates the answer for a query that was stopped early, with the reason and the leader as a hint for the client.</summary>
     private ReadFailed Interrupted(string why, bool canRetry) => new($"the query was interrupted: {why}", _leader, canRetry);
 }

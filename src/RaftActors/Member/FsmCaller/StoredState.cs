@@ -25,7 +25,10 @@ internal sealed class StoredState(
     /// <summary>Reads and writes the client sessions in the store; null until a store is opened or taken over.</summary>
     private SessionRecords? _sessionRecords;
 
-    /// <summary>The stream identity, log incarnation and last applied entry that the next commit writes to the store.</summary>
+    /// <summary>
+    /// What the next commit writes to the store beside the data: the last applied entry, and the ids of the stream and of this member's
+    /// journal (its incarnation). By those, a restart checks that the store belongs to the journal, and knows where to continue.
+    /// </summary>
     private StorePosition _position;
 
     /// <summary>
@@ -46,8 +49,8 @@ internal sealed class StoredState(
     private bool _isBatchHeld;
 
     /// <summary>
-    /// The last entry that was restored from a backup, if several versions of SQLite had applied those entries; otherwise zero. See
-    /// <see cref="NeedsOwnBatch"/>.
+    /// The last entry that was restored from a backup, if several versions of SQLite had applied those entries; otherwise zero. Each entry
+    /// up to it is committed in a transaction of its own, because it may need another version than its neighbor.
     /// </summary>
     private LogIndex _mixedSqliteUpTo;
 
@@ -119,7 +122,8 @@ internal sealed class StoredState(
     }
 
     /// <summary>
-    /// During a move from memory to disk, puts the rules, sessions and tables into the open transaction of the new store.
+    /// Puts the runtime's own state (the log's rules, the sessions, and tables such as timers) into the open transaction of a new store.
+    /// Called when a new version of the application moves its state from memory to disk.
     /// </summary>
     public void TakeOver()
     {
@@ -128,7 +132,9 @@ internal sealed class StoredState(
         features.State.Tables!.MoveTo(machine.Store!);
     }
 
-    /// <summary>Logs that an existing store of another history was moved to this path instead of being deleted.</summary>
+    /// <summary>
+    /// Logs that an existing store, which does not belong to this member's journal, was moved to this path instead of being deleted.
+    /// </summary>
     public void OnSetAside(string path) => StoreLogLines.ForeignStoreKept(context.Log, context.Id, context.NodeId, path);
 
     /// <summary>Prepares the store for newly committed entries. They join the transaction that is held open, or begin a new one.</summary>
@@ -170,7 +176,8 @@ internal sealed class StoredState(
     public bool NeedsOwnBatch(LogIndex entry) => entry <= _mixedSqliteUpTo;
 
     /// <summary>
-    /// Advances the position that the next commit writes to the applied index. A state in memory needs it only if it may move to disk.
+    /// Notes the last applied entry, which the next commit writes to the store so that a restart continues after it. Does nothing for a
+    /// state in memory, unless that may move to disk.
     /// </summary>
     public void OnApplied(EntryBatch batch)
     {

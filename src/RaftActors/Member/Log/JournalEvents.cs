@@ -58,7 +58,10 @@ public sealed class JournaledEntries : JournaledEvent
     public override string ToString() => $"Entries {Entries.Batch}";
 }
 
-/// <summary>A forced recovery that this member began, or that excluded it.</summary>
+/// <summary>
+/// The journal event that stores a forced recovery, an operator's restart of a stream that has lost its majority: one that this member
+/// began, or one that excluded it.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledRecovery : JournaledEvent
 {
@@ -73,7 +76,10 @@ public sealed class JournaledRecovery : JournaledEvent
     public override string ToString() => Event.ToString();
 }
 
-/// <summary>The journal event that stores an incarnation ID: this member's own, or that of a member it has met.</summary>
+/// <summary>
+/// The journal event that stores an incarnation ID, which a member generates when it starts with an empty journal: this member's own, or
+/// that of a member it has met.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledIncarnation : JournaledEvent
 {

@@ -19,7 +19,9 @@ internal sealed class JournalIndex
     /// <summary>The journal events whose entries are still part of the log, in the order of their log indexes.</summary>
     private readonly List<BatchLocation> _batches = [];
 
-    /// <summary>The sequence number up to which a deletion has been requested in this run.</summary>
+    /// <summary>
+    /// The sequence number up to which the journal has been asked to delete events since the member started, so that it is not asked twice.
+    /// </summary>
     private long _deletedTo;
 
     /// <summary>The sequence number up to which the last log compaction has made the journal's events superfluous.</summary>

@@ -27,13 +27,18 @@ internal sealed class JournalPages(long highest, bool checkWriters)
     /// </summary>
     private readonly HashSet<string> _olderWriters = [];
 
-    /// <summary>The id of the writer of the latest event that was read; null before the first.</summary>
+    /// <summary>
+    /// The GUID of the process run that wrote the latest event that was read; null before the first. It is tracked to detect two processes
+    /// that wrote to the journal at once.
+    /// </summary>
     private string? _writer;
 
     /// <summary>The sequence number from which reading continues.</summary>
     private long _next = 1;
 
-    /// <summary>The highest sequence number that the current page has asked for.</summary>
+    /// <summary>
+    /// The highest sequence number that the current page has asked for. If the page turns out empty, reading continues after it.
+    /// </summary>
     private long _end;
 
     /// <summary>

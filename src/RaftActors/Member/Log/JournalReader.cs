@@ -22,6 +22,7 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
     /// <summary>The request that the journal is answering; null while there is none.</summary>
     private ReadPage? _request;
 
+    /// <summary>The props of a reader for one persistence id, which runs on the consensus dispatcher.</summary>
     public static Props Props(IActorRef journal, string persistenceId, TimeSpan timeout) =>
         ActorProps.Of(() => new JournalReader(journal, persistenceId, timeout)).WithDispatcher(HoconNames.Consensus);
 

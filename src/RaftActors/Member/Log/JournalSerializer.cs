@@ -111,8 +111,8 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     };
 
     /// <summary>
-    /// Returns whether a term and vote can be stored in the short format T1, which has no fields for a generation or a commit index. Those
-    /// are set only after a forced recovery or a disputed entry.
+    /// Returns whether a term and vote can be stored in the short format T1. That has no fields for the generation, which changes with a
+    /// forced recovery, or for the commit index, which is stored only after such a recovery or a disputed entry.
     /// </summary>
     private static bool FitsShortFormat(TermState state) => state.Generation == Generation.First && state.Committed == LogIndex.Zero;
 

@@ -27,8 +27,8 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
     private readonly List<JournaledEvent> _events = [];
 
     /// <summary>
-    /// The mark of the last event of the write in progress. When that write is done, the node is told that everything up to this mark is
-    /// durable.
+    /// The mark of the last event of the write in progress: its number among the events that the core has asked to persist since its start.
+    /// When the write is done, the node is told that everything up to this mark is durable.
     /// </summary>
     private JournalMark _lastTakenMark;
 
@@ -41,7 +41,8 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
     private bool _isClosed;
 
     /// <summary>
-    /// The node's group through which the write-ahead log takes these events; null if the <see cref="LogActor"/> persists them.
+    /// The node's group commit, through which the write-ahead log takes the events of many members for one write. Null with other journals,
+    /// for which the <see cref="LogActor"/> persists the events.
     /// </summary>
     public WriteGroup? Group { get; init; }
 

@@ -26,10 +26,15 @@ internal sealed partial class LogActor
     /// <summary>The sequence number of the last event that the recovery has read; 0 if it has read none.</summary>
     private long _lastRecovered;
 
-    /// <summary>The number of journal events that the recovery has read, counted before small batches are joined.</summary>
+    /// <summary>
+    /// The number of journal events that the recovery has read, counted before small batches are joined. The node is told at the end.
+    /// </summary>
     private long _replayed;
 
-    /// <summary>Closes the queue of events, so that nothing more is written for this run, and gives up its turn to read a page.</summary>
+    /// <summary>
+    /// Closes the queue of events, so that nothing more is written until the member restarts. It also leaves the node's limit on concurrent
+    /// recovery reads, so that another stream can read.
+    /// </summary>
     protected override void PostStop()
     {
         _tail?.Close();

@@ -27,8 +27,8 @@ internal sealed record JournalRead(long Ticket, IReadOnlyList<EntryBatch> Batche
 internal sealed record JournalReadFailed(long Ticket, NodeId For, LogIndex First, string Reason, Exception? Cause)
 {
     /// <summary>
-    /// False when the failure arrives, and true when the node sends it to itself again after a delay. The node acts only then, because the
-    /// read is retried at once.
+    /// False when the failure arrives, and true when the node has sent it to itself again after a delay. The node acts only then, because
+    /// whoever needs the entries asks again at once, and the attempts would otherwise spin.
     /// </summary>
     public bool IsDue { get; init; }
 }

@@ -156,8 +156,8 @@ internal sealed class ApplyLoop(
     }
 
     /// <summary>
-    /// Gives inputs to the features' core. Any input may release committed entries, proposals or reads that a feature has held back, so
-    /// those are tried again afterwards.
+    /// Gives inputs to the runtime's features, such as versions, timers and skips. Any input may release committed entries, proposals or
+    /// reads that a feature has held back, so those are tried again afterwards.
     /// </summary>
     private void OnFeatureInputs(params ReadOnlySpan<IFeatureInput> inputs)
     {
@@ -171,8 +171,9 @@ internal sealed class ApplyLoop(
     }
 
     /// <summary>
-    /// Handles the first report that the state machine has stopped applying: answers the waiting callers, tells both cores, and reports the
-    /// failure. The member still votes and stores the log. Later reports are ignored.
+    /// Handles the first report that the state machine has stopped applying: answers the waiting callers, tells the features and the Raft
+    /// core, reports the failure, and asks for another member's state where that is safe. The member still votes and stores the log. Later
+    /// reports are ignored.
     /// </summary>
     private void OnApplyFailed(ApplyFailed failed)
     {

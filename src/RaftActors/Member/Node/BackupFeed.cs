@@ -19,15 +19,19 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
     /// </summary>
     private DateTimeOffset _messageDate;
 
-    /// <summary>How many milliseconds after its leader an up-to-date follower may learn of a commit: one election timeout.</summary>
+    /// <summary>
+    /// How many milliseconds after its leader an up-to-date follower may learn of a commit: one election timeout. The backup records it as
+    /// the uncertainty of the commit times that a follower has noted.
+    /// </summary>
     public static int FollowerSlack(StreamSettings settings) => (int)settings.ElectionTimeoutMin.TotalMilliseconds;
 
     /// <summary>Records the date before the actor handles a message, as the time of any commit that the message causes.</summary>
     public void BeforeMessage() => _messageDate = node.Link.BackupTail is null ? default : clock.Date;
 
     /// <summary>
-    /// Publishes the member's current position to the tail, with a <see cref="CommitMark"/> if the commit index has advanced. Does nothing
-    /// on a node without a backup folder.
+    /// Publishes the member's current log position for the continuous backup, after each message of the node's actor. If the commit index
+    /// has advanced, a <see cref="CommitMark"/> adds the date of that commit, for restores to a point in time. Does nothing on a node
+    /// without a backup folder.
     /// </summary>
     public void AfterMessage()
     {

@@ -26,7 +26,10 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <summary>The volume of the state directory, whose free space is checked before an import; null until <see cref="Admit"/>.</summary>
     private Volume? _disk;
 
-    /// <summary>The node's count of open files, while descriptors are set aside there for opening this store; otherwise null.</summary>
+    /// <summary>
+    /// The node's budget of file descriptors, while some are reserved there for opening this store. Null when none are reserved, so that
+    /// they are given back only once.
+    /// </summary>
     private OpenFiles? _descriptorClaim;
 
     /// <summary>
@@ -60,8 +63,8 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     public ulong Digest => Engine.Digest;
 
     /// <summary>
-    /// True if the open batch may stay uncommitted for later entries to join it. Only our own engine allows that, and only while it has no
-    /// upkeep that needs a commit. Another engine may need a transaction to end on the thread that began it.
+    /// True if the open transaction may stay uncommitted for later entries to join it. Only our own engine allows that, and only while it
+    /// has no upkeep that needs a commit. Another engine may need a transaction to end on the thread that began it.
     /// </summary>
     public bool MayHoldBatch => Queries is { } queries && CallEngine(queries, static (_, engine) => !engine.NeedsCommit);
 

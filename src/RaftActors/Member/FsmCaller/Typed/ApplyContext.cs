@@ -48,13 +48,19 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>The replicated time of the current command, in UTC ticks; null if its entry has no timestamp.</summary>
     private long? _time;
 
-    /// <summary>The flags that the leader has put into the current command's envelope, such as that the timer table is full.</summary>
+    /// <summary>
+    /// The flags that the leader has put into the log entry of the current command, so that all members decide alike: for example, that the
+    /// timer table is full.
+    /// </summary>
     private byte _flags;
 
     /// <summary>True while a handler runs, which is the only time at which it may use this context.</summary>
     private bool _isApplying;
 
-    /// <summary>True while <see cref="Replay"/> runs a command again, which must not change the timers a second time.</summary>
+    /// <summary>
+    /// True while <see cref="Replay"/> runs a command again to rebuild the state. The timer table is not rebuilt, so the command must not
+    /// change it a second time.
+    /// </summary>
     private bool _isReplaying;
 
     /// <summary>
@@ -63,10 +69,16 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// </summary>
     public ApplyStage Stage { get; private set; }
 
-    /// <summary>The input of the latest command, if its handler threw and may have half changed the state; otherwise null.</summary>
+    /// <summary>
+    /// The input of the latest command, if its handler threw and may have half changed the state; otherwise null. It is kept so that the
+    /// command can be repeated on a rebuilt state, to compare that with this one.
+    /// </summary>
     public FailedCommand? Failed { get => Stage == ApplyStage.Handling ? field : null; private set; }
 
-    /// <summary>The keys of the timers that the latest command could not schedule because the table was full; nearly always null.</summary>
+    /// <summary>
+    /// The keys of the timers that the latest command could not schedule because the table was full; nearly always null. A replay of that
+    /// command has to refuse the same ones.
+    /// </summary>
     public List<string>? RefusedTimers { get; private set; }
 
     /// <summary>The term and log index of the command that is being applied.</summary>
@@ -78,15 +90,21 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>The events of the latest command; null if it has emitted none or was rejected.</summary>
     public CommandEvents? Events { get; private set; }
 
-    /// <summary>Describes the last type of event that was left out because it requires a version that the state machine lacks.</summary>
+    /// <summary>
+    /// The latest warning about a type of event that can never be emitted, because it requires a higher version than the state machine
+    /// declares; null if there was none.
+    /// </summary>
     public string? UnreachableEvent { get; private set; }
 
-    /// <summary>A summary of the result of the latest command that was not rejected. Replays are checked against these summaries.</summary>
+    /// <summary>
+    /// A summary of the result of the latest command that was not rejected, against which a replay of that command is checked. An
+    /// operator's change resets it to the default value.
+    /// </summary>
     public Outcome Outcome { get; private set; }
 
     /// <summary>
-    /// True if an <see cref="Outcome"/> also covers the fields of a result. That is for a state that cannot be hashed, of which only the
-    /// results show.
+    /// True if the summary of a command's result (its <see cref="Outcome"/>) also covers the result's fields. That is for a state that
+    /// cannot be hashed, where only the results can show that a replay differs.
     /// </summary>
     public bool CountsFields { get; init; }
 
@@ -175,8 +193,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     }
 
     /// <summary>
-    /// Has the store apply an <see cref="OperatorChange"/>, and returns the encoded result or rejection. As for a command, a rejection or
-    /// an exception undoes its changes.
+    /// Has the store apply an <see cref="OperatorChange"/>, such as SQL that an operator has submitted, and returns the encoded result or
+    /// rejection. A store that does not support those rejects it. As for a command, a rejection or an exception undoes its changes.
     /// </summary>
     public byte[] Change(in CommandEnvelope envelope, EntryId id, int version, long time)
     {

@@ -7,12 +7,16 @@ using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Members.FsmCaller.Typed;
 
-/// <summary>Turns the decision of the <see cref="StreamTables"/> about an envelope into a reply in the typed format.</summary>
+/// <summary>
+/// Checks a command's envelope, the prefix with its timestamp, idempotency key or timer, against the runtime's <see cref="StreamTables"/>,
+/// and turns their decision into a reply in the typed format.
+/// </summary>
 internal static class EnvelopeRules
 {
     /// <summary>
-    /// Lets the runtime's tables decide about an entry's envelope, which also advances their time. Returns null if the command is to be
-    /// applied, and otherwise the reply that replaces its result.
+    /// Lets the runtime's tables decide whether a command is applied, by the timestamp, idempotency key or timer in its envelope. That also
+    /// advances their time. Returns null if it is, and otherwise the reply that replaces its result, such as the first reply for a repeated
+    /// key.
     /// </summary>
     /// <param name="tables">The stream's tables.</param>
     /// <param name="envelope">The entry.</param>

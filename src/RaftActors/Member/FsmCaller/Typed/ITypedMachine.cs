@@ -13,17 +13,21 @@ internal interface ITypedMachine
     Type MachineType { get; }
 
     /// <summary>
-    /// The application's object whose handlers apply the commands. A rewind replaces it with a new one from <see cref="Create"/>.
+    /// The application's object whose handlers apply the commands. To undo a failed command, the runtime may replace it with a new one from
+    /// <see cref="Create"/>, and replay the log into that.
     /// </summary>
     object Application { get; set; }
 
     /// <summary>
-    /// The state machine's schema, and the encodings that the finalized, possibly earlier, build can read. The reference changes only when
-    /// the state moves between memory and disk.
+    /// The state machine's schema, and the encodings that the finalized build can read: the application's previous build during a
+    /// deployment, which may still be rolled back. The reference changes only when the state moves between memory and disk.
     /// </summary>
     FinalizedCodec Finalized { get; }
 
-    /// <summary>True if the state can be hashed: the class implements <c>StateHash</c>, or its state is one object.</summary>
+    /// <summary>
+    /// True if the state can be hashed for a comparison between members: the class implements <c>StateHash</c>, the state is on disk, or
+    /// its snapshot is one object that the runtime serializes itself.
+    /// </summary>
     bool CanDigest { get; }
 
     /// <summary>
@@ -36,11 +40,15 @@ internal interface ITypedMachine
     MethodInfo? OwnHash { get; }
 
     /// <summary>
-    /// A digest of how the commands since the last snapshot have ended. It checks a replay when state hashes cannot be compared.
+    /// A digest of the results and rejections of the commands since the last snapshot. Where state hashes cannot be compared, it shows
+    /// whether a replay of the log has done the same as the original.
     /// </summary>
     OutcomeDigest Outcomes { get; }
 
-    /// <summary>True if the application or one of Akka's serializers writes the snapshots, so that no schema describes them.</summary>
+    /// <summary>
+    /// True if the application or one of Akka's serializers writes the snapshots, so that no schema describes them. The runtime then cannot
+    /// tell whether the previous build could load one.
+    /// </summary>
     bool HasOpaqueState { get; }
 
     /// <summary>
@@ -75,7 +83,10 @@ internal interface ITypedMachine
     /// <summary>The stage of applying in which the command at <see cref="CommittedEntries.FailedAt"/> has thrown.</summary>
     ApplyStage FailedIn { get; }
 
-    /// <summary>True once a command has been applied without an exception or a rejection.</summary>
+    /// <summary>
+    /// True once a command has been applied without an exception or a rejection. It is the evidence that a new build does not throw on
+    /// every command.
+    /// </summary>
     bool HasAppliedCommand { get; }
 
     /// <summary>Called when a command's handler has returned. Only the test kit sets it, and throws there to force an undo.</summary>
@@ -97,8 +108,8 @@ internal interface ITypedMachine
     QueryTarget TargetFor(object application);
 
     /// <summary>
-    /// Leaves out a command that has thrown, like <see cref="Skip"/>, but for one that has already passed the checks of the timer and key
-    /// tables.
+    /// Records a command whose handler has thrown and that is now skipped: replays leave it out, and its idempotency key gets this reply.
+    /// Unlike in <see cref="Skip"/>, it has already passed the checks of the timer and key tables.
     /// </summary>
     void Drop(in CommittedEntry entry, byte[] reply);
 
@@ -108,8 +119,8 @@ internal interface ITypedMachine
     void Skip(in CommittedEntry entry, byte[] reply);
 
     /// <summary>
-    /// Computes the application's state hash, or a digest of its snapshot if it has no hash function. The result describes the state at the
-    /// time of the call, even if the task completes later.
+    /// Hashes the state and the runtime's tables, for a comparison between members. It uses the application's <c>StateHash</c>, the store's
+    /// digest, or the snapshot object. The result describes the state at the time of the call, even if the task completes later.
     /// </summary>
     ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false, DigestLayout? layout = null);
 
@@ -122,8 +133,8 @@ internal interface ITypedMachine
     object DecodeQuery(ReadOnlyMemory<byte> query);
 
     /// <summary>
-    /// Runs the handler of a decoded query, and returns its answer, encoded in <paramref name="form"/> so that the finalized build can read
-    /// it. Apart from the handler, this is thread-safe.
+    /// Runs the handler of a decoded query, and returns its encoded answer. <paramref name="form"/> gives the names of types and members
+    /// that the previous build reads during a deployment; null means this build's own. Apart from the handler, this is thread-safe.
     /// </summary>
     byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form);
 }

@@ -22,13 +22,15 @@ internal sealed class MachineCodec
     /// </summary>
     private static readonly ConcurrentDictionary<(Type Machine, Type Command), Type[]> Declarations = new();
 
-    /// <summary>The general codec for the values of typed streams.</summary>
+    /// <summary>The serializer for the values of all typed streams, to which this class adds one state machine's declared types.</summary>
     private readonly ObjectCodec _codec;
 
-    /// <summary>The shape of the declared result type of commands.</summary>
+    /// <summary>How values of the commands' declared result type map to JSON. Results are encoded with it.</summary>
     private readonly Shape _result;
 
-    /// <summary>The shape of the object that the state machine saves in a snapshot; that of <c>object</c> if it declares none.</summary>
+    /// <summary>
+    /// How the object that the state machine saves in a snapshot maps to JSON; the mapping of <c>object</c> if it declares no such type.
+    /// </summary>
     private readonly Shape _state;
 
     /// <summary>
@@ -37,7 +39,10 @@ internal sealed class MachineCodec
     /// </summary>
     private readonly Type? _withUnlistedCommands;
 
-    /// <summary>True if every value of the result type is plain data, whose encoding runs none of the application's code.</summary>
+    /// <summary>
+    /// True if every value of the result type is plain data, whose encoding runs none of the application's code. A result that nobody waits
+    /// for then need not be encoded.
+    /// </summary>
     private readonly bool _areResultsPlain;
 
     /// <summary>
@@ -66,7 +71,7 @@ internal sealed class MachineCodec
         Finalized = new FinalizedCodec(codec, machine, Command, _state, schema);
     }
 
-    /// <summary>The shape of the base type of all commands.</summary>
+    /// <summary>How values of the commands' base type map to JSON. Commands are encoded and decoded with it.</summary>
     public Shape Command { get; }
 
     /// <summary>The actor system whose serializers and actor references the values use.</summary>
@@ -78,7 +83,8 @@ internal sealed class MachineCodec
     public FinalizedCodec Finalized { get; }
 
     /// <summary>
-    /// A fingerprint of the command and state types. It changes when a type or member is added, removed or renamed, but not when it moves.
+    /// A fingerprint of the command and state types, by which the test kit names its stored samples. It changes when a type or member is
+    /// added, removed or renamed, but not when it moves.
     /// </summary>
     public ulong Contracts => ValueCodec.Fingerprint(Command.Type) + ValueCodec.Fingerprint(_state.Type);
 
@@ -124,12 +130,15 @@ internal sealed class MachineCodec
     /// <summary>Deserializes the state object of a snapshot.</summary>
     public object DecodeState(ReadOnlyMemory<byte> state) => _codec.DecodeInstance(state, _state, ValueUse.State);
 
-    /// <summary>Returns a deep copy of a state object.</summary>
+    /// <summary>
+    /// Returns a deep copy of a state object, as a snapshot of it would be loaded. A copy can answer reads during a migration, or be the
+    /// start of a replay.
+    /// </summary>
     public object CopyState(object state) => _codec.Values.Copy(state, _state);
 
     /// <summary>
-    /// Serializes a state in this build's own form, for use within this process only. With <paramref name="readsBack"/>, it also checks
-    /// that the bytes read back equal.
+    /// Serializes a state with this build's own names, to compare it with another within this process; the bytes are never stored. With
+    /// <paramref name="readsBack"/>, it also checks that they read back equal.
     /// </summary>
     public byte[] EncodeOwnState(object state, bool readsBack)
     {
@@ -161,16 +170,23 @@ internal sealed class MachineCodec
         return mayBeLeftOut ? [] : EncodeResult(result, command, whyRejected);
     }
 
-    /// <summary>Serializes a query's answer in a format that its sender reads, with the names that are currently finalized.</summary>
+    /// <summary>
+    /// Serializes a query's answer in a format that its sender reads. During a deployment, types and members get the names that the
+    /// application's previous build knows.
+    /// </summary>
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) => EncodeAnswer(answer, query, Finalized.Form);
 
     /// <summary>
-    /// Serializes a query's answer in a format that its sender reads, with the names of <paramref name="form"/>; null for this build's own.
+    /// Serializes a query's answer in a format that its sender reads. <paramref name="form"/> gives the names of types and members that the
+    /// previous build knows during a deployment; null means this build's own.
     /// </summary>
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query, FinalizedForm? form) =>
         _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", form);
 
-    /// <summary>Serializes a state for a snapshot, and checks that the bytes read back equal.</summary>
+    /// <summary>
+    /// Serializes a state for a snapshot, and checks that the bytes read back equal. <paramref name="exact"/> is false while a member may
+    /// run a release that reads only the legacy format.
+    /// </summary>
     public byte[] EncodeState(object state, bool exact)
     {
         byte[] bytes = EncodeState(state, exact, out Action? readBack);
@@ -180,7 +196,7 @@ internal sealed class MachineCodec
 
     /// <summary>
     /// Captures or serializes a state for a snapshot. It does only the part during which the state must not change, and the result does the
-    /// rest.
+    /// rest. <paramref name="exact"/> is false while a member may run a release that reads only the legacy format.
     /// </summary>
     /// <exception cref="RaftSerializationException">Here or later: it cannot be encoded, or does not read back equal.</exception>
     /// <exception cref="NotFinalizedException">Here or later: the finalized build, or this one, could not load it without loss.</exception>
@@ -201,7 +217,8 @@ internal sealed class MachineCodec
     }
 
     /// <summary>
-    /// Hashes the state that <paramref name="save"/> returns, for a comparison between members; null if it cannot be hashed.
+    /// Hashes the state that <paramref name="save"/> returns, on this thread; null if it cannot be hashed. The test kit compares states
+    /// with it.
     /// </summary>
     public ulong? Digest(Func<object> save) => _codec.Values.Digest(save, _state);
 
@@ -240,8 +257,8 @@ internal sealed class MachineCodec
     }
 
     /// <summary>
-    /// Serializes a state in the form that the finalized build can load. The check that it reads back equal is left to the caller, in
-    /// <paramref name="readBack"/>.
+    /// Serializes a state so that the finalized build, to which a deployment may still be rolled back, can load it. The check that the
+    /// bytes read back equal is left to the caller, in <paramref name="readBack"/>.
     /// </summary>
     private byte[] EncodeState(object state, bool exact, out Action? readBack)
     {

@@ -6,7 +6,10 @@ namespace RaftActors.Internal.Members.FsmCaller.Typed;
 /// <summary>Runs queries on one object of the application's class: the one that applies the log, or a second one beside it.</summary>
 internal sealed class QueryTarget(Func<object, object?> handler, MachineCodec codec, Action? shutDown)
 {
-    /// <summary>True for the object that applies the log, which <see cref="OnShutdown"/> leaves alone.</summary>
+    /// <summary>
+    /// True if the queries run on the same application object that applies the log. False for a second object that only answers queries,
+    /// and that <see cref="OnShutdown"/> shuts down.
+    /// </summary>
     public bool IsShared => shutDown is null;
 
     /// <summary>

@@ -60,7 +60,9 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         _movable = ShapeAnalysis.ArgumentOf(MachineType, typeof(IMovedFrom<>)) is { } inMemory ? new(this, inMemory, _codec, codec) : null;
     }
 
-    /// <summary>The application's object that applies the log. A rewind or a move to disk replaces it.</summary>
+    /// <summary>
+    /// The application's object that applies the log. It is replaced when the state is rebuilt to undo a command, or moves to disk.
+    /// </summary>
     public IStateMachine<TCommand, TResult> Machine { get; private set; }
 
     /// <summary>
@@ -82,7 +84,10 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     /// <summary>The runtime's replicated tables beside the application's state: timers, idempotency keys and readers.</summary>
     public StreamTables Tables { get; } = new();
 
-    /// <summary>How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>.</summary>
+    /// <summary>
+    /// How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>. A change shows that a hash which was computed
+    /// in the background is of a former state.
+    /// </summary>
     public int Loads { get; private set; }
 
     /// <summary>The class that the application has registered. Before a move to disk, it differs from <see cref="TypeInUse"/>.</summary>
@@ -98,7 +103,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public Type TypeInUse => Machine.GetType();
 
     /// <summary>
-    /// A digest of the commands' outcomes since the last snapshot. It checks a replay where no state hash can be compared.
+    /// A digest of the results and rejections of the commands since the last snapshot. Where state hashes cannot be compared, it shows
+    /// whether a replay of the log has done the same as the original.
     /// </summary>
     public OutcomeDigest Outcomes { get; } = new();
 
@@ -110,7 +116,10 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     /// <summary>True if work such as a long query may get a thread of its own. False in a simulation, which runs in virtual time.</summary>
     public bool MayUseThreads => OwnThread.IsAllowed(_codec.System);
 
-    /// <summary>True if the application or one of Akka's serializers writes the snapshots, so that no schema describes them.</summary>
+    /// <summary>
+    /// True if the application or one of Akka's serializers writes the snapshots, so that no schema describes them. The runtime then cannot
+    /// tell whether the previous build could load one.
+    /// </summary>
     public bool HasOpaqueState => Streamed is not null || !_codec.CanDigest;
 
     /// <summary>
@@ -119,11 +128,15 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public bool SupportsSnapshots => Store is not null || Streamed is not null || Snapshots is not null;
 
     /// <summary>
-    /// The stage in which the latest command threw. It decides whether the command may be skipped, and whether the state needs a rewind.
+    /// The stage in which the latest command threw, such as decoding or its handler; <c>None</c> if it did not throw. It decides whether
+    /// the command may be skipped, and whether the state has to be rebuilt.
     /// </summary>
     public ApplyStage FailedIn => Context.Stage;
 
-    /// <summary>True once a command of the application has ended without an exception or a rejection.</summary>
+    /// <summary>
+    /// True once a command of the application has ended without an exception or a rejection. It is the evidence that a new build does not
+    /// throw on every command.
+    /// </summary>
     public bool HasAppliedCommand { get; private set; }
 
     /// <summary>Called after a command's handler has returned. Only the test kit sets it, and throws there to force an undo.</summary>
@@ -137,7 +150,10 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         }
     }
 
-    /// <summary>The application's object, without its type arguments. A rewind sets a new one.</summary>
+    /// <summary>
+    /// The application's object that applies the log, without its type arguments. A new one is set when the state is rebuilt to undo a
+    /// command, which also renews the undo of its fields.
+    /// </summary>
     object ITypedMachine.Application
     {
         get => Machine;
@@ -148,7 +164,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         }
     }
 
-    /// <summary>What a rewind needs to rebuild a state in memory.</summary>
+    /// <summary>The records with which a state in memory is rebuilt in a new object, to undo a failed command or a migration.</summary>
     IRewindable ITypedMachine.Memory => Memory;
 
     /// <summary>Records what it takes, besides the log, to repeat exactly the same calls on a new object of a state in memory.</summary>
@@ -160,12 +176,14 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     /// <summary>The application's object if it writes and reads its snapshots as a stream itself; otherwise null.</summary>
     private IStreamedSnapshots? Streamed => Machine as IStreamedSnapshots;
 
-    /// <summary>True if the state was built from the log's first entry on, and not from the initial state of a bootstrap.</summary>
+    /// <summary>
+    /// True if the state was built from the log's first entry on, and not from an initial state that the stream was bootstrapped with.
+    /// </summary>
     private bool IsWholeLog => Ineffective.KnownAfter == LogIndex.Zero;
 
     /// <summary>
-    /// The typed format that the stream has agreed on. Without one there is no stream, as in a check of the state machine, and this build's
-    /// format applies.
+    /// The format number that the log's rules have set for the stream, which the store is told before it runs commands or a preview. If
+    /// none is set, as when a test checks the state machine without a stream, this build's current format applies.
     /// </summary>
     private byte Format => Finalized.Rules.Format is > 0 and var format ? format : LogRules.CurrentFormat;
 
@@ -198,7 +216,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     /// <summary>
     /// Applies each command in order. If one throws, its index is recorded in the entries before the exception is rethrown, so that the
-    /// caller knows which command to pause at.
+    /// caller knows which command to pause at. A command that only a newer build can decode is also marked as certainly not applied.
     /// </summary>
     public void Apply(CommittedEntries entries)
     {

@@ -4,8 +4,9 @@ using RaftActors.Features.Answers;
 namespace RaftActors.Internal.Members.Node.Apply;
 
 /// <summary>
-/// Sends a leader's node <see cref="ApplyLags"/> when a committed entry has waited too long for the state machine. The check runs on the
-/// scheduler, so a stream that keeps up gets no message: with many streams, an actor's timer would cost as much as the write.
+/// Sends a leader's node <see cref="ApplyLags"/> when a committed entry has waited too long for the state machine. The leader then logs how
+/// far it has answered clients, so that a successor can skip a command that throws. The check runs on the scheduler, so a stream that keeps
+/// up gets no message: with many streams, an actor's timer would cost as much as the write.
 /// </summary>
 internal sealed class ApplyLagWatch(INode node, IActorRef self, IActionScheduler scheduler, MachineView machine, Applying applying)
 {
@@ -23,12 +24,15 @@ internal sealed class ApplyLagWatch(INode node, IActorRef self, IActionScheduler
     /// </summary>
     private LogIndex _committed;
 
-    /// <summary>The index that has to be applied by the next check; null while no check is scheduled.</summary>
+    /// <summary>
+    /// The index that has to be applied by the next check, or the node is told that the state machine lags; null while no check is
+    /// scheduled.
+    /// </summary>
     private LogIndex? _due;
 
     /// <summary>
-    /// Notes the commit index, and schedules a check unless one is pending. Called after each commit and each report of a lag. Only a
-    /// leader with a running typed state machine that may skip commands is watched.
+    /// Notes the commit index, and schedules a check that the state machine reaches it in time, unless one is pending. Called after each
+    /// commit and each report of a lag. Does nothing except on a leader with a running typed state machine that may skip commands.
     /// </summary>
     public void Watch()
     {

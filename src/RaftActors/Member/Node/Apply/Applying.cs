@@ -23,7 +23,10 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     /// <summary>The state machine's report that it has stopped applying; null while it runs.</summary>
     private ApplyFailed? _stopped;
 
-    /// <summary>The encoded size of the batches that were applied since the node started.</summary>
+    /// <summary>
+    /// The encoded size in bytes of the batches that were applied since the node started. Its growth helps to decide when a snapshot is
+    /// due.
+    /// </summary>
     public long AppliedBytes { get; private set; }
 
     /// <summary>
@@ -36,8 +39,8 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     public StreamHealth FailureHealth => _stopped?.Health ?? StreamHealth.Diverged;
 
     /// <summary>
-    /// True once the state machine has stopped applying entries. A state that only has <see cref="WhyDivergedAtStart"/> is still kept up to
-    /// date, so that it can be compared.
+    /// True once the state machine has stopped applying entries. False for a state that was merely found to differ from the others' before
+    /// the start (<see cref="WhyDivergedAtStart"/>): that is still kept up to date, so that it can be compared.
     /// </summary>
     public bool HasStopped => _stopped is not null;
 
@@ -47,7 +50,10 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     /// </summary>
     public string? WhyDivergedAtStart { get; set; }
 
-    /// <summary>Describes how the members' states differ if no majority agrees on one; null otherwise.</summary>
+    /// <summary>
+    /// Describes how the members' states differ if no majority agrees on one; null otherwise. The member's health reports it, and a setting
+    /// can make the member refuse writes meanwhile.
+    /// </summary>
     public string? Dispute { get; set; }
 
     /// <summary>
@@ -78,7 +84,10 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     /// </summary>
     public StandIn? StandIn { get; set; }
 
-    /// <summary>True if a migration keeps the member from applying commands, but the stand-in still answers reads.</summary>
+    /// <summary>
+    /// True if a migration keeps the member from applying commands, while reads are still answered from the state before it. The member's
+    /// lack of progress is then expected.
+    /// </summary>
     public bool ServesBesideMigration => StandIn is { CanAnswer: true } && Migration is { HoldsCommands: true };
 
     /// <summary>True if the state machine's actor has ended, so that nothing sent to it would be answered.</summary>
@@ -199,7 +208,8 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     }
 
     /// <summary>
-    /// True if none of the entries that the state machine has been sent either keeps or undoes this attempt at a migration.
+    /// True if the state machine has not been sent an entry yet that decides whether the result of this migration, which runs in advance of
+    /// its log entry, is kept or undone.
     /// </summary>
     private bool IsUndecided(MigrationAttempt attempt) => _inFlight.All(run => attempt.IsKeptBy(run.Batch) is null);
 }

@@ -11,7 +11,10 @@ internal interface IWaitingCallers
     /// <returns>One proposal for each entry, from the batch's first index on; null if nobody here waits for the batch.</returns>
     PendingProposal[]? Commit(EntryBatch batch, LogIndex to);
 
-    /// <summary>Searches a committed range of a batch for the tracked proposals that no leader has answered yet.</summary>
+    /// <summary>
+    /// Searches a committed range of a batch for proposals that this member has forwarded and that no leader has answered yet, so that they
+    /// can get their results from this member's state machine.
+    /// </summary>
     /// <returns>The recipients of their results, by position in the batch; null if none was found.</returns>
     IProposalResult?[]? Search(EntryBatch batch, LogIndex from, LogIndex to);
 

@@ -19,8 +19,8 @@ internal sealed class MachineView
     public ITypedMachine? Typed { get; private set; }
 
     /// <summary>
-    /// Rewrites commands so that the finalized build can read them; null for a byte state machine. It is the codec of the registered class,
-    /// also while a state that will move to disk is still in memory.
+    /// Rewrites commands so that the finalized build, to which a deployment may still be rolled back, can read them; null for a byte state
+    /// machine. It is the codec of the registered class, also while a state that will move to disk is still in memory.
     /// </summary>
     public FinalizedCodec? Codec { get; private set; }
 
