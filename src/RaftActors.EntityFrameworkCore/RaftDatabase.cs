@@ -78,7 +78,8 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
 
     /// <summary>
     /// Called within the command with which an operator changes the data, before that change. It evicts the holder of the write lock,
-    /// because its open transaction has read the state without the change.
+    /// because its open transaction has read the state without the change. It also counts a write, so that no earlier trial run of a write
+    /// is committed.
     /// </summary>
     internal override void OnOperatorChange()
     {
@@ -98,8 +99,9 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     };
 
     /// <summary>
-    /// Returns the lock's queue after a write has had its turn. A write that has waited for the shared turn is no longer counted in it. A
-    /// write with a node's ticket renews that ticket or releases the lock, as it asks.
+    /// Returns the write lock's queue after a write has been let through. A write outside of a transaction that was blocked before is taken
+    /// off the count of such waiting writes (the shared turn). A write of the node that holds the lock renews or releases it, as that write
+    /// asks.
     /// </summary>
     private static WriteQueue QueueAfter(WriteRequest write, WriteQueue queue)
     {
@@ -112,8 +114,9 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     }
 
     /// <summary>
-    /// Applies a change of the lock's queue. The verdict is <see cref="Verdict.Done"/> if the request's ticket is the head afterwards, and
-    /// <see cref="Verdict.Blocked"/> otherwise.
+    /// Applies a request to join the write lock's queue, or to renew, withdraw or evict a ticket (a node's place in it). The verdict is
+    /// <see cref="Verdict.Done"/> if the request's ticket is the head afterwards, and so has the lock, and <see cref="Verdict.Blocked"/>
+    /// otherwise.
     /// </summary>
     private Outcome Apply(LockRequest request)
     {
@@ -129,8 +132,8 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     }
 
     /// <summary>
-    /// Stores one part of a large commit, if its ticket holds the write lock and it is the next in order. That also renews the ticket. A
-    /// duplicate is acknowledged and changes nothing, so the sender may repeat parts.
+    /// Stores one part of a commit that is too large for one log entry, if its sender holds the write lock and it is the next part in
+    /// order. That also renews the lock. A duplicate is acknowledged and changes nothing, so the sender may repeat parts.
     /// </summary>
     private Outcome Apply(PartRequest part)
     {
@@ -155,8 +158,9 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     }
 
     /// <summary>
-    /// Applies a write, if its ticket is the head of the lock's queue. Otherwise it is blocked, and a write outside of a transaction is
-    /// counted in the shared turn. A write whose SQL fails is thrown as a rejection, which undoes it.
+    /// Applies a write, if its ticket is the head of the write lock's queue: its node has the lock or, for a write outside of a
+    /// transaction, no node has. Otherwise it is blocked, and a write outside of a transaction is counted in the queue as waiting. A write
+    /// that was planned for another schema does not run. One whose SQL fails is thrown as a rejection, which undoes it.
     /// </summary>
     private Outcome Apply(WriteRequest write)
     {

@@ -18,11 +18,15 @@ internal sealed class FeatureCore
     private readonly FeatureContext _member;
 
     /// <summary>
-    /// The feature that knows which entries the log says to skip. Kept in a field because it is asked for each run of committed entries.
+    /// The feature that knows which entries the log says to skip, such as a command that throws. Kept in a field because it is asked for
+    /// each run of committed entries.
     /// </summary>
     private readonly SkippedEntries _skips;
 
-    /// <summary>The feature that limits how far callers may be answered. Kept in a field because it is asked after each message.</summary>
+    /// <summary>
+    /// The feature that limits up to which entry callers may be answered while commands throw or are slow, so that later ones can still be
+    /// skipped. Kept in a field because it is asked after each message.
+    /// </summary>
     private readonly AnswerLimiter _answers;
 
     /// <summary>Creates all features of one member, in the order of <see cref="FeatureRegistry"/>.</summary>
@@ -48,8 +52,8 @@ internal sealed class FeatureCore
     public bool AwaitsCommit => _skips.AwaitsCommit || _answers.AwaitsCommit;
 
     /// <summary>
-    /// True while a command has thrown and is not decided yet, or a fired timer's command is unapplied and so still may throw. The decision
-    /// takes a quorum, and may need the leader that wrote the entry, so a graceful stop waits for it.
+    /// True while a command has thrown and it is not decided yet whether to skip it, or a fired timer's command is unapplied and so still
+    /// may throw. The decision takes a quorum, and may need the leader that wrote the entry, so a graceful stop waits for it.
     /// </summary>
     public bool AwaitsOutcomes
     {
@@ -73,7 +77,8 @@ internal sealed class FeatureCore
 
     /// <summary>
     /// Gives one input to all features, which queue their effects for <see cref="TakeEffect"/>. A timer's tick goes only to that timer. A
-    /// logged batch reaches the features only if it adds rules, so an ordinary write costs them nothing.
+    /// logged batch reaches the features only if it adds rules, such as a new version or a skipped entry, so an ordinary write costs them
+    /// nothing.
     /// </summary>
     public void Step(Conditions conditions, IFeatureInput input)
     {

@@ -9,16 +9,17 @@ namespace RaftActors.EntityFrameworkCore.Ado;
 
 /// <summary>
 /// Carries out one write outside of a transaction. A portable write (cheap, and with the same result on every version of SQLite) goes
-/// straight to the log, and any other becomes a transaction of its own. If its cost is unknown, it first has a trial run on a draft without
-/// the write lock, so that one which never ends holds up nobody but its caller.
+/// straight to the log, and any other becomes a transaction of its own. If its cost is unknown, it first has a trial run on a draft (a
+/// private copy of the database) without the write lock, so that one which never ends holds up nobody but its caller.
 /// </summary>
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseClient client, WriteRequest write, CallContext call)
 {
     /// <summary>
-    /// Chooses the write's way and runs it. It classifies the write on the local replica, and again after a read barrier if that fails or
-    /// the schema has changed. A large write, one that depends on the connection's state, and one that cannot be classified get a trial
-    /// run.
+    /// Carries out the write, in the cheapest way that is safe. To choose that way, it classifies the write (portable, in need of a draft,
+    /// or of unknown cost) on the local replica, and again after a read barrier if that fails or the schema has changed. A large write, one
+    /// that depends on the connection's state, and one that cannot be classified first get a trial run on a private copy of the database.
+    /// Within a migration, the write runs under the lock at once.
     /// </summary>
     /// <returns>An outcome that is <see cref="Verdict.Done"/> or <see cref="Verdict.Failed"/>.</returns>
     public async ValueTask<Outcome> RunAsync()
@@ -66,8 +67,9 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     }
 
     /// <summary>
-    /// Runs the write in the way that its classification allows: straight to the log, on a draft under the write lock, or first as a trial
-    /// run.
+    /// Runs the write in the way that its classification allows. A portable write (cheap, with the same result on every version of SQLite)
+    /// goes straight to the log. Another cheap one runs on a draft, a private copy of the database, under the write lock. One of unknown
+    /// cost first has a trial run without that lock.
     /// </summary>
     private ValueTask<Outcome> RunAsync(WriteClassifier.Result plan) => plan.Kind switch
     {
@@ -78,15 +80,16 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     };
 
     /// <summary>
-    /// Proposes a portable write straight to the log, with the hash of the schema on which it was classified. The hash is left out while a
-    /// member may run release 0.6.0, which would ignore it and apply what the others refuse.
+    /// Proposes a portable write (cheap, with the same result on every version of SQLite) straight to the log. It carries the hash of the
+    /// schema on which it was classified, so that members refuse it on any other. The hash is left out while a member may run release
+    /// 0.6.0, which would ignore it and apply what the others refuse.
     /// </summary>
     private ValueTask<Outcome> SendAsync(ulong schema) =>
         client.WriteAsync(client.HasCurrentVersion ? write with { FollowsSqlite = true, Schema = schema } : write, call);
 
     /// <summary>
-    /// Runs the write as a trial, on a draft of the current state and without the write lock. If it fails or changes nothing, that is its
-    /// outcome. Otherwise it is committed under the lock.
+    /// Runs the write as a trial: on a private copy of the current state and without the write lock, so that a write which never ends holds
+    /// up no other writer. If it fails or changes nothing, that is its outcome. Otherwise it is committed under the lock.
     /// </summary>
     private async ValueTask<Outcome> RunWithTrialAsync()
     {
@@ -101,8 +104,8 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     }
 
     /// <summary>
-    /// Runs the write on a draft of the view, and returns the view to its pool, which discards the changes. A view that is closed meanwhile
-    /// is reported as an ended read.
+    /// Makes the trial run of the write on a draft (a private, writable copy) of the view's state. Then it returns the view to its pool,
+    /// which discards the changes. If another thread closes the view meanwhile, it throws the error of an aborted read.
     /// </summary>
     private Attempt RunTrial(ClientView view)
     {
@@ -125,8 +128,9 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     }
 
     /// <summary>
-    /// Commits the write as a transaction of its own, under the write lock. If the data has not changed since the given trial, that trial's
-    /// commit is sent. Otherwise, or without a trial, the write runs on the transaction's draft first.
+    /// Commits the write as a transaction of its own, under the write lock. If the data has not changed since the given trial (an earlier
+    /// run without the lock, on a private copy), that trial's commit is sent. Otherwise, or without a trial, the write runs on the
+    /// transaction's own copy first.
     /// </summary>
     private async ValueTask<Outcome> RunUnderLockAsync(Attempt? trial)
     {
@@ -148,7 +152,8 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     }
 
     /// <summary>
-    /// Makes an attempt the write's final one: gives the connection the temporary objects that it has left, and returns its outcome.
+    /// Takes this run of the write as the one that counts: gives the connection the temporary tables and other temporary objects that the
+    /// run has left, and returns its outcome. After a failed run, the connection keeps those that it had.
     /// </summary>
     private Outcome Accept(Attempt attempt)
     {
@@ -157,8 +162,8 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     }
 
     /// <summary>
-    /// Runs the write's steps on a draft, with the connection's state, and builds the commit that would repeat them. There is no commit if
-    /// they fail or change nothing.
+    /// Runs the write's steps on a draft (a private copy of the database), with the connection's state, and builds the commit with which
+    /// all members would repeat them. There is no commit if they fail or change nothing.
     /// </summary>
     private Attempt RunOn(Draft draft)
     {
@@ -177,7 +182,7 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
 
     /// <summary>
     /// Returns a stamp of the local member's data: its state machine's queue object, and its count of writes. Two equal stamps show that no
-    /// write was applied between them.
+    /// write was applied between them. That decides whether the result of a trial run without the write lock may still be committed.
     /// </summary>
     private (StoredQueue, long) StateNow()
     {
@@ -185,14 +190,16 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
         return (queue, queue.Writes);
     }
 
-    /// <summary>One run of the write on a draft.</summary>
+    /// <summary>
+    /// One run of the write on a draft, a private copy of the database. It has changed nothing for others until its commit is sent.
+    /// </summary>
     /// <param name="Outcome">The results for the caller.</param>
     /// <param name="Commit">The request that makes members repeat the run; null if it has failed, or has changed nothing.</param>
     private sealed record Attempt(Outcome Outcome, WriteRequest? Commit)
     {
         /// <summary>
-        /// For a trial: the stamp of the member's data from before it ran; see <see cref="StateNow"/>. The trial may be committed only if
-        /// that is still the same under the lock.
+        /// For a trial run without the write lock: a stamp of the member's data from before that run, made of the state machine's queue
+        /// object and its count of writes. The trial may be committed only if the stamp is still the same under the lock.
         /// </summary>
         public (StoredQueue, long) State { get; init; }
 

@@ -25,8 +25,8 @@ internal sealed class ConnectionTransaction(ReplicatedConnection connection) : D
     private bool IsOpen => connection.Transactions.Handle == this;
 
     /// <summary>
-    /// The connection's transaction control, for an operation on this transaction. It throws if this transaction has ended, or a conflict
-    /// has rolled it back.
+    /// The connection's transaction control, for an operation on this transaction. It throws if this transaction has ended, or a constraint
+    /// with <c>ON CONFLICT ROLLBACK</c> has rolled it back.
     /// </summary>
     private TransactionControl Control
     {
@@ -37,7 +37,7 @@ internal sealed class ConnectionTransaction(ReplicatedConnection connection) : D
         }
     }
 
-    /// <summary>Creates a savepoint in the transaction's draft. Nothing is sent to other nodes.</summary>
+    /// <summary>Creates a savepoint in the transaction's private copy of the database. Nothing is sent to other nodes.</summary>
     public override void Save(string savepointName)
     {
         ArgumentNullException.ThrowIfNull(savepointName);

@@ -12,9 +12,14 @@ internal interface IReaderSource
     /// <summary>Called before a reader runs its SQL further, with the token that may cancel that.</summary>
     void BeforeStep(CancellationToken token);
 
-    /// <summary>Called after SQLite has failed a statement of a reader. The caller holds no gate.</summary>
+    /// <summary>
+    /// Called after SQLite has failed a statement of a reader, so that a transaction can notice that the failure has rolled it back. The
+    /// caller does not hold the lock of the SQLite connection.
+    /// </summary>
     void OnStatementFailed();
 
-    /// <summary>Called once for each reader of this source, when that reader is closed.</summary>
+    /// <summary>
+    /// Called once for each reader of this source, when that reader is closed. A read view goes back to its pool with its last reader.
+    /// </summary>
     void OnReaderClosed();
 }

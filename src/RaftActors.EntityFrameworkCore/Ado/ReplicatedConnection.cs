@@ -28,13 +28,19 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     /// <summary>The open readers of this connection. Each removes itself when it is closed.</summary>
     private readonly List<ReplicatedReader> _readers = [];
 
-    /// <summary>The cached <see cref="Source"/>; null until its first use.</summary>
+    /// <summary>
+    /// The object that finds this connection's database on its node and connects to it. It caches <see cref="Source"/>, and is null until
+    /// the first use, and after a change of the database.
+    /// </summary>
     private DatabaseSource? _source;
 
     /// <summary>The database's client from the last connect; null until a statement or a transaction needs the database.</summary>
     private DatabaseClient? _client;
 
-    /// <summary>The cached <see cref="Texts"/>; null until the first command, and after a change of the database.</summary>
+    /// <summary>
+    /// The object that splits this connection's command texts into SQL, pragmas and transaction statements, and runs those. Null until the
+    /// first command, and after a change of the database.
+    /// </summary>
     private TextRunner? _texts;
 
     /// <summary>
@@ -58,8 +64,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     public bool CanChangeDatabase { get; init; }
 
     /// <summary>
-    /// The source of this connection's database, looked up at the first use. It is kept, so that the connection never passes to another
-    /// host with a database of the same name.
+    /// The object that connects to this connection's database on its node, looked up at the first use. It is kept, so that the connection
+    /// never passes to another host with a database of the same name.
     /// </summary>
     public DatabaseSource Source => _source ??= find(Name);
 
@@ -243,8 +249,9 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
             : ExecuteAloneAsync(text, parameters, call);
 
     /// <summary>
-    /// Returns the database's client, and the call to continue with. It connects at the first use, while the start-up lock is in use, and
-    /// after the member has stopped. That may wait for the node's start, so the call's timeout then begins again.
+    /// Returns the database's client, and the call to continue with. It connects at the first use, after the member has stopped, and each
+    /// time while the host is starting and its code needs the start-up lock. Connecting may wait for the node's start, so the call's
+    /// timeout then begins again.
     /// </summary>
     /// <remarks>A node that start-up code has started stops when that of the host replaces it.</remarks>
     public async ValueTask<(DatabaseClient Client, CallContext Call)> ConnectAsync(CallContext call)
@@ -282,7 +289,10 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         return outcome;
     }
 
-    /// <summary>Counts an acknowledged write or commit in <see cref="AppliedWrites"/>.</summary>
+    /// <summary>
+    /// Counts an acknowledged write or commit in <see cref="AppliedWrites"/>, so that a later failure of the same operation is not reported
+    /// as if nothing had been written.
+    /// </summary>
     public void OnWritten() => AppliedWrites++;
 
     /// <summary>
@@ -332,7 +342,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
     /// <summary>
     /// Runs SQL outside of a transaction. A query reads the local replica after a read barrier, or shares the view of a reader that is
-    /// still open. Any other text is applied as one write of its own.
+    /// still open. Any other text, and a query of temporary tables, is applied as one write of its own.
     /// </summary>
     private async ValueTask<ReplicatedReader> ExecuteAloneAsync(SqlText text, StateParameters parameters, CallContext call)
     {
@@ -383,8 +393,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     }
 
     /// <summary>
-    /// Throws unless the connection may be used now: it is open, the caller is not inside one of its user-defined functions, and no
-    /// conflict has rolled its transaction back.
+    /// Throws unless the connection may be used now: it is open, the caller is not inside one of its user-defined functions, and it has no
+    /// undisposed transaction that <c>ON CONFLICT ROLLBACK</c> has rolled back.
     /// </summary>
     private void CheckOpen()
     {

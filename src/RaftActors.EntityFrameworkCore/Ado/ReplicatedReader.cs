@@ -54,8 +54,8 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
     public override int RecordsAffected => rows.RecordsAffected;
 
     /// <summary>
-    /// True if this reader is on the given source, and has not finished its current result set. SQLite keeps a snapshot only for that long,
-    /// so only then does a further query share the view.
+    /// True if this reader reads from the given read view, and has not finished its current result set. SQLite keeps a snapshot only for
+    /// that long, so only then does a further query share the view.
     /// </summary>
     public bool IsReading(IReaderSource view) => source == view && First is not null;
 
@@ -95,7 +95,10 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
         }
     }
 
-    /// <summary>Runs the text's remaining statements, if this reader is on the given view or transaction, which is about to end.</summary>
+    /// <summary>
+    /// Runs the statements of the command's text that this reader has not reached yet, so that they are not lost when the given read view
+    /// or transaction ends. Does nothing if the reader belongs to another one, or has finished already.
+    /// </summary>
     public void FinishIfFrom(IReaderSource? ending)
     {
         if (source == ending && !rows.IsClosed)
@@ -127,6 +130,7 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
     /// <summary>Returns a column of the current row, converted to the type as Microsoft.Data.Sqlite would convert it.</summary>
     public override T GetFieldValue<T>(int ordinal) => ClientValues.As<T>(GetValue(ordinal));
 
+    /// <summary>Returns a column of the current row as SQLite has stored it. An ordinal outside of the row is an argument error.</summary>
     public override object GetValue(int ordinal) => base.GetValue(_row is null ? ordinal : CheckOrdinal(ordinal, _row));
 
     /// <summary>
@@ -165,8 +169,8 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
     }
 
     /// <summary>
-    /// Describes the columns of the current result set. Their origins in tables are known only for SQL that is still running on a view or a
-    /// draft.
+    /// Describes the columns of the current result set. Their origins in tables are known only for SQL that is still running on this node,
+    /// and not for the finished result of a write.
     /// </summary>
     public override DataTable GetSchemaTable() => SchemaTable.Of(this, (rows as StateReader)?.FindOrigins(), Connection!);
 
@@ -178,8 +182,8 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
         : throw new ArgumentOutOfRangeException(nameof(ordinal), ordinal, "The result has no such column.");
 
     /// <summary>
-    /// Runs one step of the underlying reader, such as reading a row, and keeps its current row. Returns that step's result. The source is
-    /// told beforehand and after a failure, and may replace the error.
+    /// Runs one step of the underlying reader, such as reading a row, and keeps its current row. Returns that step's result. The read view
+    /// or transaction on which the SQL runs is told beforehand and after a failure, and may replace the error.
     /// </summary>
     private bool Advance(Func<RowReader, bool> step)
     {

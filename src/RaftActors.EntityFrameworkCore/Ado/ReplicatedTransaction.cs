@@ -20,22 +20,26 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     private readonly ReplicatedConnection _connection;
     private readonly DatabaseClient _client;
 
-    /// <summary>The transaction's hold on the write lock. It is released after the rollback, or when the commit has its outcome.</summary>
+    /// <summary>
+    /// The transaction's hold on the database's cluster-wide write lock. It is released after the rollback, or when the commit has its
+    /// outcome.
+    /// </summary>
     private readonly LockHold _hold;
 
     /// <summary>
-    /// The read view that owns <see cref="_draft"/>. Once this transaction has ended, it serves the node's next one, and must not be used
-    /// here.
+    /// The pooled read connection that owns <see cref="_draft"/>, the transaction's private copy of the database. It is used to cancel
+    /// running SQL, and to learn why the copy was closed. Once this transaction has ended, it serves the node's next one, and must not be
+    /// used here.
     /// </summary>
     private readonly ClientView _view;
 
     /// <summary>
-    /// The private copy of the database that the transaction reads and writes, borrowed from its node's turn. Once this transaction has
-    /// ended, it serves the node's next one.
+    /// The private copy of the database that the transaction reads and writes, borrowed from its node's turn (the period in which that node
+    /// has the write lock). Once this transaction has ended, it serves the node's next one.
     /// </summary>
     private readonly Draft _draft;
 
-    /// <summary>The transaction's named savepoints on the draft.</summary>
+    /// <summary>The transaction's named savepoints. They exist only in this node's private copy of the database.</summary>
     private readonly NestedTransaction _savepoints;
 
     /// <summary>
@@ -45,8 +49,8 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     private readonly long _beganAt = Stopwatch.GetTimestamp();
 
     /// <summary>
-    /// Begins a transaction on the draft that the hold has borrowed, with the connection's counters. Within a migration, its writes have no
-    /// limit on their work.
+    /// Begins a transaction on the draft (a private copy of the database) that came with its hold on the write lock. The draft takes over
+    /// the connection's <c>changes()</c> and <c>last_insert_rowid()</c>. Within a migration, the writes have no limit on their work.
     /// </summary>
     private ReplicatedTransaction(ReplicatedConnection connection, DatabaseClient client, LockHold hold)
     {
@@ -65,17 +69,20 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
-    /// <summary>True once the transaction has stopped using the draft: it is rolled back, or its commit is about to be sent.</summary>
+    /// <summary>
+    /// True once the transaction has stopped using its private copy of the database: it is rolled back, or its commit is about to be sent.
+    /// </summary>
     public bool HasEnded { get; private set; }
 
     /// <summary>
-    /// True if the draft holds commits of earlier transactions in this turn, which the local member may not have applied yet.
+    /// True if this transaction's private copy of the database has served earlier transactions of this node, and holds their commits. The
+    /// local member may not have applied those yet, so a trial run on its replica may have missed them.
     /// </summary>
     public bool HasEarlierCommits => _draft.HasCommits;
 
     /// <summary>
-    /// Waits for the write lock, and begins a transaction on the turn's draft. If that draft is closed at that moment, the lock is released
-    /// and reported as lost.
+    /// Waits for the write lock, and begins a transaction on the private copy of the database that comes with it. If another thread closes
+    /// that copy at this moment, the lock is released, and the error says that it was lost.
     /// </summary>
     public static async ValueTask<ReplicatedTransaction> BeginAsync(
         ReplicatedConnection connection, DatabaseClient client, CallContext call)
@@ -101,8 +108,8 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     }
 
     /// <summary>
-    /// Runs SQL on the draft, and returns its reader. Its writes are only recorded for the commit. It throws as soon as they are certain to
-    /// exceed the size limit of a write.
+    /// Runs SQL on the transaction's private copy of the database, and returns its reader. Its writes change only that copy, and are
+    /// recorded for the commit. It throws as soon as they are certain to exceed the size limit of a write.
     /// </summary>
     public ReplicatedReader Execute(SqlText text, StateParameters parameters, CancellationToken token) => RunUnderGate(() =>
     {
@@ -120,8 +127,9 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     });
 
     /// <summary>
-    /// Runs work directly on the draft, for a single write that runs as a transaction. The token interrupts its SQL. The work may take
-    /// three times as long as its trial run did before the transaction begins to count as idle.
+    /// Runs work directly on the draft (the transaction's private copy of the database), for a single write that runs as a transaction. The
+    /// token interrupts its SQL. The work may take three times as long as the write's trial run without the lock did. Only then does the
+    /// transaction begin to count as idle, which could cost it the lock.
     /// </summary>
     public T UseDraft<T>(Func<Draft, T> work, TimeSpan timeOfTrial, CancellationToken token) => RunUnderGate(() =>
     {
@@ -136,7 +144,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     /// <summary>True if the named savepoint is the transaction's outermost one, so that releasing it would leave none.</summary>
     public bool IsOutermost(string name) => _savepoints.IsOutermost(KeyOf(name));
 
-    /// <summary>Creates a savepoint on the draft.</summary>
+    /// <summary>Creates a savepoint in the transaction's private copy of the database. Nothing is sent to other nodes.</summary>
     public void Save(string name) => RunUnderGate(() => _savepoints.Save(KeyOf(name)));
 
     /// <summary>Releases a savepoint and all later ones, and keeps their changes.</summary>
@@ -179,23 +187,26 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
-    /// <summary>Ends the transaction of a single write, proposes its commit, and releases the lock.</summary>
-    /// <param name="commit">The commit, made on a draft of the state that this transaction sees.</param>
-    /// <param name="end">Whether the commit is from this transaction's draft, or from a trial.</param>
+    /// <summary>
+    /// Ends a transaction that was begun for one single write, proposes its commit, waits for the outcome, and releases the write lock. It
+    /// throws if the transaction has ended already.
+    /// </summary>
+    /// <param name="commit">The commit, made on a draft (a private copy) of the state that this transaction sees.</param>
+    /// <param name="end">Whether the commit is from this transaction's draft, or from an earlier trial run on another one.</param>
     /// <param name="call">The call that waits.</param>
     /// <param name="timeOfTrial">How long the write has run before the transaction began. It extends the timeout.</param>
     public ValueTask SendAsync(WriteRequest commit, DraftEnd end, CallContext call, TimeSpan timeOfTrial) =>
         TryEnd() ? SendAndReleaseAsync(commit, end, call, timeOfTrial) : throw Ended();
 
     /// <summary>
-    /// Returns the error "the lock is lost" in place of whatever the SQL has thrown, if the draft was closed under the open transaction.
-    /// Null keeps the original error.
+    /// Returns the error "the lock is lost" in place of whatever the SQL has thrown, if the open transaction's copy of the database was
+    /// closed, as after an eviction from the lock. Null keeps the original error.
     /// </summary>
     public Exception? TranslateError(Exception error) => !HasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
 
     /// <summary>
-    /// Called before SQL runs on the draft: marks the transaction as active, and lets the token interrupt that SQL. It throws if the
-    /// transaction has ended.
+    /// Called before the transaction runs SQL. It marks the transaction as active, so that it does not lose the write lock for being idle,
+    /// and lets the token interrupt that SQL. It throws if the transaction has ended.
     /// </summary>
     public void BeforeStep(CancellationToken token)
     {
@@ -209,7 +220,8 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     }
 
     /// <summary>
-    /// Ends the connection's transaction if the failed statement has met a conflict with the resolution ROLLBACK, as on a plain file.
+    /// Ends the connection's transaction if the failed statement has violated a constraint with <c>ON CONFLICT ROLLBACK</c>, as on a plain
+    /// file.
     /// </summary>
     public void OnStatementFailed()
     {
@@ -219,7 +231,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
-    /// <summary>Does nothing: the draft belongs to the transaction, and outlasts its readers.</summary>
+    /// <summary>Does nothing: the private copy of the database belongs to the transaction, and outlasts its readers.</summary>
     public void OnReaderClosed()
     {
     }
@@ -264,7 +276,10 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
-    /// <summary>Runs work without a result on the draft; see the overload with a result.</summary>
+    /// <summary>
+    /// Runs work without a result on the transaction's private copy of the database, under that copy's mutex. It throws if the transaction
+    /// has ended, or has lost the write lock.
+    /// </summary>
     private void RunUnderGate(Action work) => RunUnderGate(() =>
     {
         work();
@@ -272,8 +287,9 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     });
 
     /// <summary>
-    /// Runs work on the draft under its gate, after checking that the transaction is still open. It marks the transaction as active before
-    /// and afterwards, and reports a draft that was closed meanwhile as a lost lock.
+    /// Runs work on the draft (the transaction's private copy of the database) under the draft's mutex, after checking that the transaction
+    /// is still open. It marks the transaction as active before and afterwards, because an idle one may lose the write lock. A draft that
+    /// was closed meanwhile is reported as a lost lock.
     /// </summary>
     private T RunUnderGate<T>(Func<T> work)
     {
@@ -314,8 +330,9 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     }
 
     /// <summary>
-    /// Builds the commit from the draft and ends the transaction, both under the draft's gate, so that the draft has exactly the writes
-    /// that are sent. A failure rolls the transaction back.
+    /// Builds the commit request from the writes that the draft (the private copy of the database) has recorded, and ends the transaction.
+    /// Both happen under the draft's mutex, so that the draft has exactly the writes that are sent. Nothing is proposed yet. A failure
+    /// rolls the transaction back.
     /// </summary>
     private WriteRequest EndWithCommit()
     {
@@ -336,7 +353,8 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 
     /// <summary>
     /// Marks the transaction as ended, and closes its readers. Returns true for one caller only, who then has to release the lock. So a
-    /// commit and a rollback on two threads cannot both take effect, which would give the next transaction a draft that lacks the commit.
+    /// commit and a rollback on two threads cannot both take effect, which would give the next transaction a copy of the database that
+    /// lacks the commit.
     /// </summary>
     private bool TryEnd()
     {
@@ -367,7 +385,9 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         return true;
     }
 
-    /// <summary>Undoes the transaction's changes to the draft, and releases its hold on the write lock. Nothing is proposed.</summary>
+    /// <summary>
+    /// Undoes the transaction's changes to its private copy of the database, and releases its hold on the write lock. Nothing is proposed.
+    /// </summary>
     private void RollBackAndReleaseLock()
     {
         using LockHold hold = _hold;
@@ -375,8 +395,9 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     }
 
     /// <summary>
-    /// Gives the draft back to the turn, proposes the commit, and waits for its outcome. The hold on the lock is released in any case. It
-    /// refuses to drop or alter tables in a copy of a database, and makes start-up code confirm its start-up lock first.
+    /// Gives the private copy of the database back for the node's next transaction, proposes the commit, and waits for its outcome. The
+    /// hold on the write lock is released in any case. It refuses to drop or alter tables on a node whose data was restored as a copy for
+    /// reading. Code that runs before its host has started must first confirm that it still has the start-up lock.
     /// </summary>
     private async ValueTask SendAndReleaseAsync(WriteRequest commit, DraftEnd end, CallContext call, TimeSpan timeOfTrial)
     {

@@ -22,7 +22,7 @@ internal sealed class SharedView(ClientView view) : IReaderSource
 
     /// <summary>
     /// Starts a query on the view, with the connection's functions and counters, and returns its reader. Returns null if any statement of
-    /// the text writes; none has run then.
+    /// the text writes; none has run then, and the caller sends the text as a write.
     /// </summary>
     public ReplicatedReader? TryRead(string sql, StateParameters parameters, ClientState client, CancellationToken token)
     {

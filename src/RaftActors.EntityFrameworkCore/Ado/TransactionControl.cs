@@ -18,12 +18,15 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
     /// </summary>
     private const string NestedSavepoint = "\0";
 
-    /// <summary>What has begun the current transaction. It is valid only while there is one.</summary>
+    /// <summary>
+    /// What has begun the current transaction: the application, a <c>SAVEPOINT</c> statement, or the connection itself to make one text
+    /// atomic. That decides which SQL statement may end it. It is valid only while there is a transaction.
+    /// </summary>
     private Origin _origin;
 
     /// <summary>
-    /// The handle of the last transaction that a conflict has rolled back. While it is still the <see cref="Handle"/>, the connection
-    /// refuses all use.
+    /// The ADO.NET object of the last transaction that a constraint with <c>ON CONFLICT ROLLBACK</c> has rolled back. While it is still the
+    /// <see cref="Handle"/>, the application has not disposed it, and the connection refuses all use.
     /// </summary>
     private ConnectionTransaction? _rolledBack;
 
@@ -175,8 +178,8 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
     }
 
     /// <summary>
-    /// Ends the transaction after a conflict with the resolution ROLLBACK. Its <see cref="Handle"/> stays, so that the connection refuses
-    /// further use until the application has disposed that.
+    /// Ends the transaction after a statement has violated a constraint with <c>ON CONFLICT ROLLBACK</c>. Its <see cref="Handle"/> stays,
+    /// so that the connection refuses further use until the application has disposed that.
     /// </summary>
     public void OnConflictRolledBack()
     {
@@ -187,8 +190,8 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
     }
 
     /// <summary>
-    /// Throws if a conflict has rolled the transaction back, and the application has not disposed it yet. Code that has caught the conflict
-    /// must not continue as if it were still in its transaction.
+    /// Throws if a constraint with <c>ON CONFLICT ROLLBACK</c> has rolled the transaction back, and the application has not disposed it
+    /// yet. Code that has caught the conflict must not continue as if it were still in its transaction.
     /// </summary>
     public void CheckNotRolledBack()
     {
@@ -206,8 +209,9 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         : throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {savepoint}");
 
     /// <summary>
-    /// Carries out <c>PRAGMA foreign_keys</c>. A plain file ignores it within a transaction. Here a transaction that began with
-    /// foreign keys can turn them off until its end, and its commit fails if that has left orphans.
+    /// Carries out <c>PRAGMA foreign_keys</c>. A plain file ignores it within a transaction. Here a transaction that began with foreign
+    /// keys can turn them off until its end, and its commit fails if that has left new orphans (rows without their parent). In a
+    /// transaction that began without foreign keys, the pragma does nothing.
     /// </summary>
     public void EnforceForeignKeys(bool isOn)
     {
@@ -234,7 +238,7 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
 
     /// <summary>
     /// Connects, waits for the write lock, and makes the new transaction the current one. It remembers the setting of foreign keys, for the
-    /// transaction's end.
+    /// transaction's end. It throws if a transaction is open already.
     /// </summary>
     private async ValueTask BeginAsync(Origin origin, CallContext call)
     {
@@ -252,7 +256,7 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
 
     /// <summary>
     /// Carries out <c>COMMIT</c> or <c>ROLLBACK</c> in SQL. If the matching <c>BEGIN</c> became a savepoint within an outer transaction,
-    /// only that savepoint ends.
+    /// only that savepoint ends. It throws SQLite's error if the SQL knows of no open transaction.
     /// </summary>
     private async ValueTask EndAsync(bool commits, CallContext call)
     {

@@ -21,7 +21,7 @@ namespace RaftActors.EntityFrameworkCore.Client;
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal readonly record struct CallContext(bool IsAsync, TimeSpan Limit, CancellationToken Token)
 {
-    /// <summary>The timeout of a call whose command or context sets none, in seconds.</summary>
+    /// <summary>The timeout of a call whose ADO.NET command or DbContext sets none, in seconds.</summary>
     public const int DefaultSeconds = 30;
 
     /// <summary>

@@ -26,7 +26,9 @@ internal sealed class DatabaseClient
     /// <summary>Wraps encoded requests as typed commands of the stream, and unwraps their results.</summary>
     private readonly ObjectCodec _codec;
 
-    /// <summary>True once <see cref="CloseAsync"/> was called because the member is about to stop. No turn is begun afterwards.</summary>
+    /// <summary>
+    /// True once <see cref="CloseAsync"/> was called because the member is about to stop. This node then no longer asks for the write lock.
+    /// </summary>
     private volatile bool _isClosed;
 
     /// <summary>
@@ -52,18 +54,21 @@ internal sealed class DatabaseClient
     /// <summary>This node's side of the database's write lock, which transactions and migrations acquire.</summary>
     public WriteLock Lock { get; }
 
-    /// <summary>Decides whether a write outside of a transaction can go straight to the log, or has to run on a draft first.</summary>
+    /// <summary>
+    /// Decides whether a write outside of a transaction can go straight to the log, or has to run on a private copy of the database first.
+    /// </summary>
     public WriteClassifier Classifier { get; } = new();
 
     /// <summary>
-    /// The start-up lock, while this node's host is starting and its start-up code takes turns with that of other nodes. Null at any other
-    /// time, and if the application has no such lock.
+    /// The start-up lock, which lets only one node at a time use its databases before its host has started, so that migrations and seeding
+    /// do not race. It is set while this node's host is starting. Null at any other time, if the application has no such lock, and if this
+    /// node has to start without it.
     /// </summary>
     public StartupLock? Startup { get => field is { IsActive: true } ? field : null; set; }
 
     /// <summary>
     /// True once a read has succeeded, which shows that the stream serves and is a database. Later connections then skip their first test
-    /// read.
+    /// read, unless they are for a migration.
     /// </summary>
     public bool HasAnswered { get; private set; }
 
@@ -79,11 +84,15 @@ internal sealed class DatabaseClient
     public int MaxWriteBytes => HasCurrentVersion ? PartFormat.MaxBytes : Link.Settings.MaxEntrySize;
 
     /// <summary>
-    /// True if the local member has stopped for good, or is about to. Its queue then never changes again, so nobody may wait for that.
+    /// True if the local member has stopped for good, or is about to. Its copy of the write lock's queue then never changes again, so
+    /// nobody may wait for a change of that.
     /// </summary>
     public bool HasStopped => _isClosed || Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true };
 
-    /// <summary>The write lock's queue in the local member's newest state machine. It may lag behind the leader's.</summary>
+    /// <summary>
+    /// The replicated queue of the write lock (who holds it, and who waits), as the local member's newest state machine has it. It may lag
+    /// behind the leader's.
+    /// </summary>
     public StoredQueue Queue => Machine!.Queue;
 
     /// <summary>
@@ -99,8 +108,10 @@ internal sealed class DatabaseClient
     /// before this call, on any node. Transient failures are retried. The caller has to return the view.
     /// </summary>
     /// <param name="call">The call that waits.</param>
-    /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
-    /// <param name="isForDraft">True if the caller is going to begin a draft on the view.</param>
+    /// <param name="signature">
+    /// The key of the connection's user-defined SQL functions (<see cref="OwnFunctions.Signature"/>), by which views are pooled.
+    /// </param>
+    /// <param name="isForDraft">True if the caller is going to begin a draft, a private writable copy, on the view.</param>
     /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
     public async ValueTask<ClientView> OpenViewAsync(CallContext call, string signature = "", bool isForDraft = false)
     {
@@ -149,7 +160,7 @@ internal sealed class DatabaseClient
 
     /// <summary>
     /// True if a write is too large for one log entry, and so has to be sent as a commit in parts. A cheap upper bound spares most writes
-    /// the exact count.
+    /// the exact count. Always false while a member may run release 0.6.0, which cannot take parts.
     /// </summary>
     /// <exception cref="ProposalFailedException">It exceeds <see cref="MaxWriteBytes"/>.</exception>
     public bool NeedsParts(WriteRequest write)
@@ -171,8 +182,8 @@ internal sealed class DatabaseClient
     }
 
     /// <summary>
-    /// Proposes a write outside of a transaction, and waits for its outcome. If a node's turn blocks it, it waits for the shared turn of
-    /// such writes, and is proposed again.
+    /// Proposes a write outside of a transaction, and waits for its outcome. If a node holds the write lock, members refuse the write as
+    /// blocked. It then waits for the shared turn, the one place in the lock's queue that all such writes share, and is proposed again.
     /// </summary>
     /// <returns>An outcome that is not <see cref="Verdict.Blocked"/>.</returns>
     public async ValueTask<Outcome> WriteAsync(WriteRequest write, CallContext call)
@@ -225,14 +236,15 @@ internal sealed class DatabaseClient
     }
 
     /// <summary>
-    /// Proposes a change of the lock's queue without waiting for the answer. If the request is lost, the next renewal or an eviction makes
-    /// up for it.
+    /// Proposes a change of the write lock's queue (to renew, withdraw or evict a place in it) without waiting for the answer. If the
+    /// request is lost, the next renewal or an eviction makes up for it.
     /// </summary>
     public void Post(LockAction action, Turn turn) => _ = Propose(new LockRequest(action, turn), Link.Settings.ClientTimeout);
 
     /// <summary>
-    /// Waits until a ticket is the head of the local member's queue, or has left that queue. Meanwhile it proposes to evict a head that has
-    /// not changed for its eviction timeout.
+    /// Waits until a ticket (the ID of a place in the write lock's queue) is the head of the local member's queue, and so has the lock, or
+    /// has left that queue. Meanwhile it proposes to evict a head that has not changed for its eviction timeout, because its node may be
+    /// dead. It throws if the call times out, or the member stops.
     /// </summary>
     /// <param name="ticket">The ticket of a node's turn, or <see cref="Turn.Shared"/>.</param>
     /// <param name="version">A version of the queue that contains the ticket. Older local versions are not judged.</param>
@@ -273,14 +285,19 @@ internal sealed class DatabaseClient
         }
     }
 
-    /// <summary>Ends this node's turn and admits no other, because the member is about to stop.</summary>
+    /// <summary>
+    /// Gives up this node's place in the write lock's queue, and lets it take no new one, because the member is about to stop. Other nodes
+    /// then need not wait to evict it.
+    /// </summary>
     public Task CloseAsync()
     {
         _isClosed = true;
         return Lock.LeaveBeforeStopAsync();
     }
 
-    /// <summary>Refuses to go on once the local member <see cref="HasStopped"/>, because a wait for its queue would never end.</summary>
+    /// <summary>
+    /// Refuses to go on once the local member <see cref="HasStopped"/>, because a wait for the write lock would never end.
+    /// </summary>
     /// <exception cref="ProposalFailedException">The member has stopped.</exception>
     public void ThrowIfStopped()
     {

@@ -16,13 +16,19 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// </summary>
 internal sealed class DatabaseSource(ActorSystem system, string name, HostedStreams.Started hosted)
 {
-    /// <summary>The sources of each actor system, by the name of their database. The table does not keep a system alive.</summary>
+    /// <summary>
+    /// The cached <c>DatabaseSource</c> objects, which connect to a database, for each actor system and database name. The table does not
+    /// keep a system alive.
+    /// </summary>
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, DatabaseSource>> ByName = [];
 
     /// <summary>The one client of each local member. All sources of a database share it, and so share one write lock.</summary>
     private static readonly ConditionalWeakTable<StreamLink, DatabaseClient> Clients = [];
 
-    /// <summary>The one start-up lock of each actor system, which all its databases share.</summary>
+    /// <summary>
+    /// The one start-up lock of each actor system, which all its databases share. It lets only one node at a time use its databases before
+    /// its host has started.
+    /// </summary>
     private static readonly ConditionalWeakTable<ActorSystem, StartupLock> StartupLocks = [];
 
     /// <summary>
@@ -34,15 +40,18 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     /// <summary>The pause between two test reads while a database does not answer yet.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The timeout of each test read of a call that waits without a limit. A wait is first logged after this time.</summary>
+    /// <summary>
+    /// The timeout of each test read, which probes whether the database serves yet, for a call that itself waits without a limit. A wait is
+    /// first logged after this time.
+    /// </summary>
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How often a continuing wait for the database is logged.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How long a database must seem to await a rolling deployment before a node starts without it. In a new cluster, one stream may just
-    /// get its first leader a little later than the others.
+    /// How long a database must seem to lack its majority only because a rolling deployment is adding it, before a node starts without it.
+    /// In a new cluster, one stream may just get its first leader a little later than the others.
     /// </summary>
     private static readonly TimeSpan RolloutGracePeriod = TimeSpan.FromSeconds(3);
 
@@ -138,9 +147,9 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     }
 
     /// <summary>
-    /// Connects to one of the <see cref="OwnDatabases"/>, and waits without a timeout for its majority. Returns null if a rolling
-    /// deployment is adding that database to a cluster that serves. It is founded only with the last node, so the earlier ones must start
-    /// without it.
+    /// Connects to one of the library's <see cref="OwnDatabases"/> (that of the start-up lock, or of the data protection keys), and waits
+    /// without a timeout for its majority. Returns null if a rolling deployment is adding that database to a cluster that serves. It is
+    /// founded only with the last node, so the earlier ones must start without it.
     /// </summary>
     public async ValueTask<DatabaseClient?> ConnectUnlessDeployingAsync(CallContext call)
     {
@@ -183,8 +192,8 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     }
 
     /// <summary>
-    /// Publishes why start-up code waits for this database, so that operators see why the host has not started its other streams. Null
-    /// clears the reason, as does any call after the host has started.
+    /// Publishes why the application's start-up code waits for this database, so that operators see why the host has not started its other
+    /// streams. Null clears the reason, as does any call after the host has started.
     /// </summary>
     public void NoteWait(string? reason) => Node.Environment.Absent.SetWait(name, IsHostStarting ? reason : null);
 
@@ -256,8 +265,9 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         + "package RaftActors.Hosting, call app.Services.GetRequiredService<ActorSystem>() first.");
 
     /// <summary>
-    /// Returns the node's start-up lock, after starting all databases that its holder may need. Returns null if the host has started or has
-    /// no such lock, and under EF Core's tools, which never start the host and run no start-up code.
+    /// Returns the node's start-up lock, which lets one node at a time run its code before its host has started, after starting all
+    /// databases that its holder may need. Returns null if the host has started or has no such lock, and under EF Core's tools, which never
+    /// start the host and run no start-up code.
     /// </summary>
     private StartupLock? PrepareStartup()
     {

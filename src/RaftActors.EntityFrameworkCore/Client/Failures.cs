@@ -9,7 +9,10 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// <summary>Creates the exceptions for calls of the application that have certainly written nothing.</summary>
 internal static class Failures
 {
-    /// <summary>The reason in a transaction's error when its node's ticket was evicted from the queue for the write lock.</summary>
+    /// <summary>
+    /// The reason in a transaction's error when its node has lost the write lock: a waiting node has evicted it for its silence, or an
+    /// operator's change has.
+    /// </summary>
     public const string Evicted = "its node was silent for too long, or an operator has changed the data";
 
     /// <summary>The reason in a transaction's error when the local Raft member has stopped.</summary>
@@ -20,7 +23,7 @@ internal static class Failures
         $"other transactions have held the write lock for {call.Elapsed.TotalSeconds:F0} s. Shorten them, or raise CommandTimeout"));
 
     /// <summary>Creates SQLite's "database is locked" error for a transaction that has lost the write lock, and is rolled back.</summary>
-    /// <param name="why">The reason; null if it is not known, which means an eviction.</param>
+    /// <param name="why">The reason; null if it is not known, which means that the node was evicted from the lock's queue.</param>
     public static SqliteException LockLost(string? why) => Busy($"the transaction was rolled back: {why ?? Evicted}");
 
     /// <summary>

@@ -5,8 +5,8 @@ using RaftActors.Sqlite.Clients;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// One writer's hold on the write lock, within its node's <see cref="NodeTurn"/>. The writer is a transaction, a migration or the start-up
-/// lock. Disposing the hold admits the node's next writer.
+/// One writer's hold on the write lock, within its node's <see cref="NodeTurn"/> (the period in which that node has the lock). The writer
+/// is a transaction, a migration or the start-up lock. Disposing the hold admits the node's next writer.
 /// </summary>
 /// <param name="turn">The turn in which the writer has the lock.</param>
 /// <param name="pass">The writer's place among the writers of this node, or among those of a migration.</param>
@@ -16,7 +16,7 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
 {
     /// <summary>
     /// The <see cref="Stopwatch"/> timestamp from which <see cref="IdleTime"/> is measured. It is in the future while a statement runs that
-    /// is known to take long.
+    /// is known to take long. A writer that is idle for too long while others wait loses the lock.
     /// </summary>
     private long _lastActiveAt = Stopwatch.GetTimestamp();
 
@@ -24,12 +24,13 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     private int _hasEnded;
 
     /// <summary>
-    /// True from the moment the transaction commits on the draft until the log has acknowledged that commit. If it is still true when the
-    /// hold is disposed, the draft may differ from the replicated state, so the turn has to end.
+    /// True from the moment the transaction commits on its private copy of the database until the log has acknowledged that commit. If it
+    /// is still true when the hold is disposed, that copy may differ from the replicated state, so the node has to give up the write lock
+    /// instead of passing both to its next transaction.
     /// </summary>
     private bool _awaitsAcknowledgement;
 
-    /// <summary>The turn of this node in which the writer has the lock.</summary>
+    /// <summary>The turn in which this writer has the write lock: the period for which its node holds that lock for its writers.</summary>
     public NodeTurn Turn => turn;
 
     /// <summary>The name of the writer's DbContext or other origin, for health warnings and log lines.</summary>
@@ -38,14 +39,14 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     public HoldKind Kind => kind;
 
     /// <summary>
-    /// The view that owns the transaction's <see cref="Draft"/>. It is set when a transaction begins, and may be used until
-    /// <see cref="EndTransaction"/>. Other kinds of hold have none.
+    /// The pooled read connection that owns the transaction's <see cref="Draft"/>, its private copy of the database. It is set when a
+    /// transaction begins, and may be used until <see cref="EndTransaction"/>. Other kinds of hold have none.
     /// </summary>
     public ClientView View { get; private set; } = null!;
 
     /// <summary>
-    /// The private copy of the database that the transaction runs on, borrowed from the turn. It is set when a transaction begins, and may
-    /// be used until <see cref="EndTransaction"/>. Other kinds of hold have none.
+    /// The private copy of the database that the transaction runs on, which the node's transactions borrow one after another. It is set
+    /// when a transaction begins, and may be used until <see cref="EndTransaction"/>. Other kinds of hold have none.
     /// </summary>
     public Draft Draft { get; private set; } = null!;
 
@@ -72,13 +73,14 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     public TimeSpan IdleTime => Stopwatch.GetElapsedTime(Volatile.Read(ref _lastActiveAt));
 
     /// <summary>
-    /// True if the node should keep the lock after this hold, for its next transaction. Only an ordinary transaction passes its turn on.
+    /// True if the node should keep the lock after this hold, for its next transaction. That saves asking the cluster for it again. Only an
+    /// ordinary transaction passes the lock on, and no migration.
     /// </summary>
     private bool TurnContinues => kind == HoldKind.Transaction && turn.MayContinue(HasLocalWaiters);
 
     /// <summary>
-    /// Brings the turn's draft up to date, and borrows it for this hold's transaction. Returns false if the turn has ended or the draft was
-    /// closed meanwhile; the caller may then try again.
+    /// Brings the node's draft (its private copy of the database) up to date, and borrows it for this hold's transaction. Returns false if
+    /// the node has lost the write lock, or the draft was closed meanwhile; the caller may then try again.
     /// </summary>
     /// <inheritdoc cref="NodeTurn.PrepareDraftAsync"/>
     public async ValueTask<bool> TryBeginTransactionAsync(string signature, long arrival, CallContext call)
@@ -95,14 +97,18 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
         return true;
     }
 
-    /// <summary>Records that the holder is working, which restarts its <see cref="IdleTime"/>.</summary>
+    /// <summary>
+    /// Records that the holder is working, which restarts its <see cref="IdleTime"/>. A holder that is idle for too long while others wait
+    /// loses the write lock.
+    /// </summary>
     /// <param name="expected">How long the holder's next statement is known to need. The idle time begins after that.</param>
     public void MarkActive(TimeSpan expected = default) =>
         Volatile.Write(ref _lastActiveAt, Stopwatch.GetTimestamp() + (long)(expected.TotalSeconds * Stopwatch.Frequency));
 
     /// <summary>
-    /// Gives the draft back to the turn when the transaction ends. After a commit, the turn continues only if <see cref="WriteAsync"/> gets
-    /// that commit acknowledged.
+    /// Gives the borrowed draft (the private copy of the database) back when the transaction ends. After a commit, the node keeps the write
+    /// lock for its next transaction only if <see cref="WriteAsync"/> gets that commit acknowledged. Within a migration, the draft is
+    /// dropped.
     /// </summary>
     public void EndTransaction(DraftEnd end)
     {
@@ -117,8 +123,8 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     }
 
     /// <summary>
-    /// Proposes a write under this hold's lock, and waits for its outcome. If the turn is to end with this transaction, the same log entry
-    /// also releases the lock.
+    /// Proposes a write under this hold's lock, and waits for its outcome. If the node is not to keep the lock for a next transaction, the
+    /// same log entry also releases the lock.
     /// </summary>
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The lock is lost, and nothing was written.</exception>
     public async ValueTask<Outcome> WriteAsync(WriteRequest write, CallContext call)
@@ -130,14 +136,14 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     }
 
     /// <summary>
-    /// Called when the turn ends under this holder. It admits the node's next writer, although this one may still run: without its turn it
-    /// can write nothing.
+    /// Called when the node loses or gives up the write lock while this writer holds it. It admits the node's next writer, although this
+    /// one may still run: members refuse its writes once its node has left the lock's queue.
     /// </summary>
     public void OnTurnEnded() => pass.Dispose();
 
     /// <summary>
-    /// Releases the hold, and admits the node's next writer. The node keeps its turn only if it may continue and the last commit was
-    /// acknowledged. A transaction within a migration leaves the turn to the migration. Further calls do nothing.
+    /// Releases the hold, and admits the node's next writer. The node keeps the write lock for that writer only if it may continue and the
+    /// last commit was acknowledged. A transaction within a migration leaves the lock to the migration. Further calls do nothing.
     /// </summary>
     public void Dispose()
     {

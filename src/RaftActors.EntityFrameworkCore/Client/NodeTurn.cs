@@ -6,9 +6,9 @@ using RaftActors.Threads;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// One period in which this node holds the write lock, because its ticket is the head of the replicated <see cref="WriteQueue"/>. The
-/// node's transactions run one after another within it. Meanwhile the replicated state is the first state of the turn's <see cref="Draft"/>
-/// plus the turn's acknowledged commits.
+/// One period in which this node holds the write lock, because its ticket (a random ID) is the head of the replicated
+/// <see cref="WriteQueue"/>. The node's transactions run one after another within it. Meanwhile the replicated state is the first state of
+/// the turn's <see cref="Draft"/>, a private copy of the database, plus the turn's acknowledged commits.
 /// </summary>
 /// <remarks>
 /// One writer at a time uses it, but any thread may end it. Safety depends on no clock: a write with its ticket is refused once the ticket
@@ -17,43 +17,52 @@ namespace RaftActors.EntityFrameworkCore.Client;
 internal sealed class NodeTurn
 {
     /// <summary>
-    /// How long a turn admits further transactions while other nodes wait for the lock. It is also how long an unused turn lingers for a
-    /// next transaction while nobody waits.
+    /// How long a node that has the write lock admits further transactions of its own while other nodes wait for that lock. It is also how
+    /// long the node keeps an unused lock for a next transaction while nobody waits.
     /// </summary>
     public static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(20);
 
     /// <summary>
-    /// Guards changes of <see cref="_hasEnded"/> and <see cref="_holder"/>, so that no writer is admitted to a turn that has ended.
+    /// Guards changes of <see cref="_hasEnded"/> and <see cref="_holder"/>, so that no writer is admitted after the node has given up the
+    /// write lock.
     /// </summary>
     private readonly Lock _gate = new();
 
-    /// <summary>Completed when the turn ends, which stops its <see cref="TurnKeeper"/>.</summary>
+    /// <summary>
+    /// Completed when the turn (this node's period with the write lock) ends. That stops its <see cref="TurnKeeper"/>, the thread that
+    /// renews the lock.
+    /// </summary>
     private readonly TaskCompletionSource _ended = new();
 
-    /// <summary>Tracks which waiting transactions still need a read barrier before they may read the draft.</summary>
+    /// <summary>
+    /// Tracks which waiting transactions still need a read barrier before they may read the turn's private copy of the database. That copy
+    /// is stale if the node has lost the write lock without knowing.
+    /// </summary>
     private readonly TurnBarriers _barriers;
 
     /// <summary>
-    /// The random ID of this turn in the replicated queue. Its writes carry it, and are applied only while it is the head. It is never 0,
-    /// which is the ticket of the shared turn.
+    /// The random ID under which this turn waits in the write lock's replicated queue. Its writes carry it, and are applied only while it
+    /// is the head of that queue. It is never 0, which stands for all writes outside of transactions.
     /// </summary>
     private readonly long _ticket = Random.Shared.NextInt64(1, long.MaxValue);
 
     /// <summary>
-    /// The ticket of this node's previous turn, if that was in use less than a <see cref="TimeSlice"/> before this one was created;
-    /// otherwise null.
+    /// The ticket (the ID in the write lock's queue) of this node's previous turn, if that was in use less than a <see cref="TimeSlice"/>
+    /// before this one was created; otherwise null. If no other turn came between the two, the node is writing alone, and may keep the lock
+    /// between its transactions.
     /// </summary>
     private readonly long? _recentTicket;
 
     /// <summary>
-    /// The version of the queue right after the ticket has joined it; the maximum until the join is answered. A local queue with a lower
-    /// version lacks the ticket only because it lags.
+    /// The version of the write lock's queue right after this turn's ticket has joined it; the maximum until the join is answered. It tells
+    /// an eviction from a lag: a local queue with a lower version lacks the ticket only because the member is behind.
     /// </summary>
     private long _joinedVersion = long.MaxValue;
 
     /// <summary>
-    /// The <see cref="Stopwatch"/> timestamp at which the turn's first transaction got the draft; null until then. The
-    /// <see cref="TimeSlice"/> runs from here, because over a slow link the read barrier before that would use all of it.
+    /// The <see cref="Stopwatch"/> timestamp at which the turn's first transaction could begin; null until then. The
+    /// <see cref="TimeSlice"/>, for which the node may keep other nodes waiting, runs from here, because over a slow link the read barrier
+    /// before that would use all of it.
     /// </summary>
     private long? _beganAt;
 
@@ -61,20 +70,31 @@ internal sealed class NodeTurn
     private PartSender? _parts;
 
     /// <summary>
-    /// True once an acknowledged commit has also removed the ticket from the queue. The turn then holds no lock, and needs no separate
-    /// request to leave.
+    /// True once an acknowledged commit has also released the write lock, by removing this turn's ticket from the lock's queue. The turn
+    /// then holds no lock, and needs no separate request to leave.
     /// </summary>
     private volatile bool _hasLeftWithCommit;
 
-    /// <summary>True once the turn has ended, for whatever reason; it then admits no writer. Set under <see cref="_gate"/>.</summary>
+    /// <summary>
+    /// True once the turn (this node's period with the write lock) has ended, for whatever reason; it then admits no writer. Set under
+    /// <see cref="_gate"/>.
+    /// </summary>
     private volatile bool _hasEnded;
 
-    /// <summary>The writer that is using the turn; null between writers. Set under <see cref="_gate"/>.</summary>
+    /// <summary>
+    /// The transaction, migration or start-up code that is using this node's write lock; null between writers. Set under
+    /// <see cref="_gate"/>.
+    /// </summary>
     private volatile LockHold? _holder;
 
-    /// <summary>Creates a turn with a new ticket. It holds the lock only after <see cref="JoinAsync"/>.</summary>
+    /// <summary>
+    /// Creates a turn, one period of this node with the write lock, and draws its ticket, a random ID for the lock's queue. It holds the
+    /// lock only after <see cref="JoinAsync"/>.
+    /// </summary>
     /// <param name="client">The client of the database to lock.</param>
-    /// <param name="recent">This node's previous turn, if that was in use a moment ago.</param>
+    /// <param name="recent">
+    /// This node's previous turn, if that was in use a moment ago. It shows that more transactions are likely to follow.
+    /// </param>
     public NodeTurn(DatabaseClient client, NodeTurn? recent)
     {
         Client = client;
@@ -89,26 +109,27 @@ internal sealed class NodeTurn
     public TurnDraft Draft { get; }
 
     /// <summary>
-    /// Why the stream did not grant the lock; null if it did. A turn with a refusal serves one transaction that can only read: its commit
-    /// throws this exception.
+    /// Why the stream did not grant the write lock: it is read-only, or a disk is full. Null if it did. A turn with a refusal serves one
+    /// transaction that can only read: its commit throws this exception.
     /// </summary>
     public ProposalFailedException? Refusal { get; private init; }
 
     /// <summary>
-    /// Why the turn was ended against the will of its holder, for the transaction's error; null while it lasts, and after a normal end.
+    /// Why this node has lost the write lock against the will of its holder, as by an eviction, for the transaction's error; null while it
+    /// has the lock, and after a normal end.
     /// </summary>
     public string? WhyLost { get; private set; }
 
-    /// <summary>The writer that is using the turn; null between two transactions.</summary>
+    /// <summary>The transaction, migration or start-up code that is using this node's write lock; null between two transactions.</summary>
     public LockHold? Holder => _holder;
 
     /// <summary>
     /// The <see cref="Stopwatch"/> timestamp at which the last holder left the turn or, before that, at which the turn got the lock. It
-    /// shows how long the turn has been unused.
+    /// shows how long the node has held the write lock without using it, which it may do only briefly.
     /// </summary>
     public long ReleasedAt { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
-    /// <summary>Completes when the turn has ended.</summary>
+    /// <summary>Completes when the turn has ended: this node has given up the write lock, or has noticed its loss.</summary>
     public Task Ended => _ended.Task;
 
     /// <summary>
@@ -117,15 +138,21 @@ internal sealed class NodeTurn
     /// </summary>
     public bool IsHeld => !_hasEnded && !_hasLeftWithCommit && Refusal is null;
 
-    /// <summary>True if the local member's queue has a waiter behind the head: another node, or writes outside of transactions.</summary>
+    /// <summary>
+    /// True if others wait for the write lock behind its holder, according to the local member's queue: another node, or writes outside of
+    /// transactions. This node's own waiting writers do not count.
+    /// </summary>
     public bool IsContended => Client.Queue.Published.Queue.Turns.Length > 1;
 
-    /// <summary>True if the local member has applied the ticket's join, and then its removal from the queue.</summary>
+    /// <summary>
+    /// True if this turn is known to have left the write lock's queue, by eviction or on its own: the local member has applied the join of
+    /// its ticket, and then its removal.
+    /// </summary>
     public bool IsOutOfQueue => Client.Queue.Published.Queue is var queue && queue.Version >= _joinedVersion && !queue.Has(_ticket);
 
     /// <summary>
-    /// True if this turn has followed closely on another turn of this node. More transactions are then likely to come soon, so the turn may
-    /// linger for them.
+    /// True if this turn has followed closely on another turn of this node. More transactions are then likely to come soon, so the node may
+    /// keep the write lock for a moment after each.
     /// </summary>
     public bool FollowsOwnTurn => _recentTicket is not null;
 
@@ -136,8 +163,8 @@ internal sealed class NodeTurn
     public static NodeTurn WithoutLock(DatabaseClient client, ProposalFailedException refusal) => new(client, null) { Refusal = refusal };
 
     /// <summary>
-    /// Acquires the lock: adds the ticket to the replicated queue, and waits until it is the head. Then starts the
-    /// <see cref="TurnKeeper"/>, which renews it. If this throws, the turn has ended.
+    /// Acquires the write lock: adds this turn's ticket (its random ID) to the replicated queue, and waits until it is the head. Then
+    /// starts the <see cref="TurnKeeper"/>, which renews it. If this throws, the turn has ended.
     /// </summary>
     public async ValueTask JoinAsync(CallContext call)
     {
@@ -159,9 +186,9 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// True if the node should keep the lock after the current transaction. While others wait for the lock, it does so only for queued
-    /// transactions, and for one <see cref="TimeSlice"/>. Otherwise it does so for queued transactions, or if this node also had the
-    /// previous turn.
+    /// True if the node should keep the write lock after the current transaction. While other nodes or writes outside of transactions wait,
+    /// it does so only for its own queued transactions, and for one <see cref="TimeSlice"/>. Otherwise it does so for those, or if this
+    /// node also had the lock just before this turn, and so seems to be the only writer. False if it no longer has the lock.
     /// </summary>
     /// <param name="hasLocalWaiters">True if other writers of this node are waiting.</param>
     public bool MayContinue(bool hasLocalWaiters)
@@ -182,10 +209,11 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// Makes sure that the draft has every write which was acknowledged before a transaction arrived. It passes a read barrier or opens a
-    /// new draft if needed, and ends the turn if the ticket is then no longer the head of the queue.
+    /// Makes sure that the draft (the turn's private copy of the database) has every write which was acknowledged before a transaction
+    /// arrived. It passes a read barrier or opens a new draft if needed, and ends the turn if the local member's queue then shows that this
+    /// node has lost the write lock.
     /// </summary>
-    /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the transaction's connection.</param>
+    /// <param name="signature">The key of the connection's user-defined SQL functions (<see cref="OwnFunctions.Signature"/>).</param>
     /// <param name="arrival">The transaction's number among the <see cref="WriteLock.Arrivals"/>.</param>
     /// <param name="call">The call that waits.</param>
     /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
@@ -209,7 +237,10 @@ internal sealed class NodeTurn
         _barriers.PrefetchBarrier(arrival, call);
     }
 
-    /// <summary>Makes a migration or the start-up lock the holder of the turn. Returns false if the turn has ended.</summary>
+    /// <summary>
+    /// Makes a migration or the start-up lock the holder of the write lock that this node has got. Returns false if the node has lost or
+    /// given up that lock meanwhile.
+    /// </summary>
     public bool TryAdmit(LockHold hold)
     {
         lock (_gate)
@@ -220,8 +251,8 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// Lends a transaction the draft, and makes it the holder of the turn, unless a migration is the holder. Returns null if the turn has
-    /// ended, or has no usable draft.
+    /// Lends a transaction the draft (the private copy of the database), and makes it the holder of this node's write lock, unless a
+    /// migration is the holder. Returns null if the turn has ended, or has no usable draft.
     /// </summary>
     public TurnDraft.OpenDraft? TryAdmitWithDraft(LockHold hold)
     {
@@ -239,8 +270,8 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// Proposes a write with the turn's ticket, and waits for its outcome. A commit that is too large for one log entry is first sent in
-    /// parts.
+    /// Proposes a write with the turn's ticket, so that members apply it only while this turn has the write lock, and waits for its
+    /// outcome. A commit that is too large for one log entry is first sent in parts. A turn that was refused the lock throws that refusal.
     /// </summary>
     /// <param name="write">The write. Its ticket is set here.</param>
     /// <param name="onProgress">Called after each part of a large commit.</param>
@@ -281,12 +312,15 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// Proposes a renewal of the ticket, which shows waiters that this node is alive, so that they do not evict it. It does not wait for
-    /// the answer.
+    /// Proposes a renewal of this turn's place in the write lock's queue, which shows waiters that this node is alive, so that they do not
+    /// evict it. It does not wait for the answer.
     /// </summary>
     public void Renew() => Client.Post(LockAction.Renew, new(_ticket));
 
-    /// <summary>Called when the holder has finished: records the time, and frees the turn for the node's next writer or ends it.</summary>
+    /// <summary>
+    /// Called when a transaction or other writer has finished with the write lock: records the time, and either keeps the lock for this
+    /// node's next writer or gives it up.
+    /// </summary>
     /// <param name="continues">True keeps the lock for this node's next transaction; false ends the turn.</param>
     public void Release(bool continues)
     {
@@ -302,21 +336,24 @@ internal sealed class NodeTurn
         }
     }
 
-    /// <summary>Ends the turn: gives up the ticket and the draft, and admits this node's next writer. Further calls do nothing.</summary>
+    /// <summary>
+    /// Ends the turn: gives up the write lock and the private copy of the database, and admits this node's next writer. Further calls do
+    /// nothing.
+    /// </summary>
     /// <param name="whyLost">
     /// Null for a normal end. Otherwise the reason for the holder, which completes "the transaction was rolled back:".
     /// </param>
     public void End(string? whyLost = null) => EndIf(static _ => true, whyLost);
 
     /// <summary>
-    /// Ends the turn like <see cref="End"/>, but only if its holder is still the given one (null: nobody). So a decision about one holder
-    /// never hits a writer that was admitted since.
+    /// Gives up the write lock like <see cref="End"/>, but only if its holder is still the given one (null: nobody). So a decision about
+    /// one holder never hits a writer that was admitted since.
     /// </summary>
     public void EndIfHolderIs(LockHold? holder, string? whyLost) => EndIf(current => current == holder, whyLost);
 
     /// <summary>
-    /// Ends the turn because the member is about to stop. The task waits a short time for the ticket to leave the queue, while the member
-    /// can still send that request.
+    /// Gives up the write lock because the member is about to stop. The task waits a short time until this turn has left the lock's queue,
+    /// while the member can still send that request. Other nodes then need not wait to evict it.
     /// </summary>
     public Task LeaveBeforeStopAsync()
     {
@@ -327,8 +364,8 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// Proposes to add the ticket to the queue, and waits for its turn. Returns true if the ticket is the head, and false if it was evicted
-    /// before this node noticed.
+    /// Proposes to add this turn's ticket (its random ID) to the write lock's queue, and waits until it is the head. Returns true if it
+    /// then has the lock, and false if it was evicted before this node noticed.
     /// </summary>
     private async ValueTask<bool> TryJoinAsync(CallContext call)
     {
@@ -348,8 +385,8 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// Proposes a write and waits for its outcome. If the outcome is unknown, the turn ends, because nobody knows which state a next
-    /// transaction should see.
+    /// Proposes a write and waits for its outcome. If the outcome is unknown, this node gives up the write lock, because nobody knows which
+    /// state a next transaction should see.
     /// </summary>
     private async ValueTask<Outcome> SendAsync(WriteRequest write, CallContext call)
     {
@@ -366,8 +403,9 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// Passes a read barrier, and opens a new draft on the state after it. Returns the highest arrival number that the barrier covers: the
-    /// <see cref="WriteLock.Arrivals"/> from before it.
+    /// Passes a read barrier, and opens a new draft (a private copy of the database) of the state after it. Returns the
+    /// <see cref="WriteLock.Arrivals"/> from before the barrier: the transactions that were numbered up to that were already waiting, and
+    /// need no barrier of their own.
     /// </summary>
     private async ValueTask<long> ReplaceDraftAsync(string signature, CallContext call)
     {
@@ -377,8 +415,9 @@ internal sealed class NodeTurn
     }
 
     /// <summary>
-    /// Ends the turn, unless it has ended or its holder fails the predicate. It withdraws the ticket if that is still in the queue, closes
-    /// the draft, and admits the node's next writer. Any thread may call it.
+    /// Ends the turn, unless it has ended or its holder fails the predicate. It asks to leave the write lock's queue unless a commit has
+    /// done that or the lock was refused, closes the private copy of the database, and admits the node's next writer. Any thread may call
+    /// it.
     /// </summary>
     private void EndIf(Func<LockHold?, bool> isHolder, string? whyLost)
     {

@@ -4,25 +4,28 @@ using RaftActors.Protocol;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// Sends the steps of commits that are too large for one log entry to the members, in parts, within one turn of this node. Parts change no
-/// row, so after any failure here the commit is certainly not applied.
+/// Sends the steps of commits that are too large for one log entry to the members, in parts, while this node holds the write lock. Parts
+/// change no row, so after any failure here the commit is certainly not applied.
 /// </summary>
 /// <param name="client">The client of the database.</param>
-/// <param name="ticket">The ticket of the turn. Members keep parts only while it holds the write lock.</param>
+/// <param name="ticket">The ID of the node's turn in the write lock's queue. Members keep parts only while it is the head.</param>
 internal sealed class PartSender(DatabaseClient client, long ticket)
 {
     /// <summary>
-    /// The size of a part, unless the limit of a log entry is lower. Larger parts would be large objects for the garbage collector, and
-    /// SQLite reads the whole of each record whose key it compares.
+    /// The size in bytes of one part of a large commit, unless the limit of a log entry is lower. Larger parts would be large objects for
+    /// the garbage collector, and SQLite reads the whole of each record whose key it compares.
     /// </summary>
     private const int MaxPartBytes = 60 << 10;
 
-    /// <summary>The lowest size of a part, for a limit of log entries so small that the envelope would leave no space.</summary>
+    /// <summary>
+    /// The lowest size in bytes of one part of a large commit. It matters only if <c>max-entry-size</c> is so small that the entry's own
+    /// overhead would leave no space.
+    /// </summary>
     private const int MinPartBytes = 64;
 
     /// <summary>
-    /// How many parts may be proposed and not yet answered. It is limited, because renewals of the lock and the entries of other nodes wait
-    /// behind them.
+    /// How many parts of a large commit may be proposed and not yet answered. It is limited, because renewals of the lock and the entries
+    /// of other nodes wait behind them.
     /// </summary>
     private const int MaxInFlight = 32;
 
@@ -36,8 +39,8 @@ internal sealed class PartSender(DatabaseClient client, long ticket)
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// How many large commits this turn has begun to send. The count numbers each <see cref="Upload"/>, so that members can tell their
-    /// parts apart.
+    /// How many large commits this node has begun to send since it got the write lock. The count numbers each <see cref="Upload"/>, so that
+    /// members can tell their parts apart.
     /// </summary>
     private int _uploads;
 

@@ -15,36 +15,61 @@ namespace RaftActors.EntityFrameworkCore.Client;
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class StartupHold : IDisposable
 {
-    /// <summary>SQL that creates the one-row table in which the lock's database counts the holds that have written.</summary>
+    /// <summary>
+    /// SQL that creates the one-row table in which the start-up lock's database counts how many holders of that lock have written. A node
+    /// that has lost the lock and got it again learns from that count whether another node has written in between.
+    /// </summary>
     private const string CreateCount = "CREATE TABLE IF NOT EXISTS writers (id INTEGER PRIMARY KEY, total INTEGER NOT NULL);";
 
-    /// <summary>SQL that counts one more hold that has written. Each hold runs it before its first commit.</summary>
+    /// <summary>
+    /// SQL that counts one more holder of the start-up lock that has written. It runs once for each hold (each period with that lock),
+    /// before its first commit, so that a node which had lost the lock notices that its reads are outdated.
+    /// </summary>
     private const string RaiseCount = "INSERT INTO writers VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET total = total + 1;";
 
-    /// <summary>SQL that reads how many holds of the start-up lock have written, on all nodes.</summary>
+    /// <summary>
+    /// SQL that reads how many holds of the start-up lock have written, on all nodes. A change between two holds of one node shows that
+    /// another node has written in between.
+    /// </summary>
     private const string ReadCount = "SELECT coalesce(max(total), 0) FROM writers";
 
     /// <summary>The hold on the write lock of the start-up database. Holding it is what holding the start-up lock means.</summary>
     private readonly LockHold _lock;
 
-    /// <summary>For how long after a confirmation the lock counts as certainly held. It is far shorter than the eviction timeout.</summary>
+    /// <summary>
+    /// For how long after a confirmation through the log the start-up lock counts as certainly held, without asking again. It is far
+    /// shorter than the time after which other nodes evict a silent holder.
+    /// </summary>
     private readonly TimeSpan _validity;
 
-    /// <summary>The databases for which this hold has already waited out the commits of earlier holders. It is used as a set.</summary>
+    /// <summary>
+    /// The databases for which this node, since it got the start-up lock, has already waited until each commit of an earlier holder was
+    /// applied or refused. It is used as a set.
+    /// </summary>
     private readonly ConcurrentDictionary<DatabaseClient, bool> _drained = new();
 
     /// <summary>
-    /// How many holds had written, on all nodes and including this one, when this hold last read that count. The node's next hold compares
-    /// it with its own to detect another node's writes.
+    /// How many holds of the start-up lock (periods in which a node had it) had written, on all nodes and including this one, when this
+    /// hold last read that count. The node's next hold compares it with its own to detect another node's writes.
     /// </summary>
     private long _writerCount;
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp at which the last request was sent that has confirmed this hold.</summary>
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp at which the last request was sent whose success has shown that this node still has the
+    /// start-up lock.
+    /// </summary>
     private long _confirmedAt;
 
-    /// <summary>True once this hold has raised the count of writers, which it does before its first commit.</summary>
+    /// <summary>
+    /// True once this hold of the start-up lock has raised the replicated count of holders that have written. It does so once, before its
+    /// first commit, so that other nodes notice that their earlier reads are outdated.
+    /// </summary>
     private volatile bool _hasWritten;
 
+    /// <summary>
+    /// Wraps a hold on the write lock of the start-up database. <paramref name="validity"/> is how long that lock counts as certainly held
+    /// after each confirmation.
+    /// </summary>
     private StartupHold(LockHold held, TimeSpan validity)
     {
         _lock = held;
@@ -55,8 +80,8 @@ internal sealed class StartupHold : IDisposable
     public bool IsHeld => _lock.Turn.IsHeld;
 
     /// <summary>
-    /// True if another node's start-up code has written since this node's first hold began. What this node's code has read may then be
-    /// outdated, so it must write no more.
+    /// True if another node's start-up code has written since this node first got the start-up lock, which it must have lost in between.
+    /// What this node's code has read may then be outdated, so it must write no more.
     /// </summary>
     public bool IsOutdated { get; private set; }
 
@@ -66,7 +91,9 @@ internal sealed class StartupHold : IDisposable
     /// </summary>
     /// <param name="client">The client of <see cref="OwnDatabases.Startup"/>.</param>
     /// <param name="previous">This node's last hold; null if it has had none.</param>
-    /// <param name="whyHung">See <see cref="LockHold.WhyHung"/>.</param>
+    /// <param name="whyHung">
+    /// Is asked, with the time that other nodes have waited, whether this node has to give up the lock; see <see cref="LockHold.WhyHung"/>.
+    /// </param>
     /// <param name="call">The call that waits.</param>
     public static async ValueTask<StartupHold> AcquireAsync(
         DatabaseClient client, StartupHold? previous, Func<TimeSpan, string?> whyHung, CallContext call)

@@ -54,22 +54,27 @@ internal sealed class StartupLock
     private readonly FifoGate _gate = new();
 
     /// <summary>
-    /// This node's latest hold, which may have been lost; null before the first, and after <see cref="ReleaseUntilNextUse"/>. Only the
-    /// caller inside <see cref="_gate"/> sets a new one.
+    /// This node's latest period with the start-up lock, which it may have lost since; null before the first, and after
+    /// <see cref="ReleaseUntilNextUse"/>. Only the caller inside <see cref="_gate"/> sets a new one.
     /// </summary>
     private volatile StartupHold? _hold;
 
     /// <summary>
-    /// True once this node has decided to start without the lock, because the lock's database is not deployed yet or takes no writes.
+    /// True once this node has decided to start without the start-up lock, because the lock's database is not deployed yet or takes no
+    /// writes.
     /// </summary>
     private volatile bool _isBypassed;
 
     /// <summary>
-    /// How many calls of the start-up code are using or waiting for a database. While there is one, the code is not idle.
+    /// How many calls of the start-up code are using or waiting for a database. While there is one, the code is not idle, and does not lose
+    /// the start-up lock for that.
     /// </summary>
     private int _openCalls;
 
-    /// <summary>How many migrations the start-up code is running. While there is one, <see cref="MaxDuration"/> does not apply.</summary>
+    /// <summary>
+    /// How many migrations the start-up code is running. While there is one, the code may keep other nodes waiting for longer than
+    /// <see cref="MaxDuration"/>.
+    /// </summary>
     private int _openMigrations;
 
     /// <summary>
@@ -97,8 +102,8 @@ internal sealed class StartupLock
     public bool IsActive => !_isBypassed && !_hostStarted.IsCancellationRequested;
 
     /// <summary>
-    /// The database that the start-up code has connected to last; null before the first. If that one awaits a rolling deployment, the lock
-    /// is given up early.
+    /// The database that the start-up code has connected to last; null before the first. If a rolling deployment has not brought that one
+    /// to enough nodes, the start-up lock is given up early, because those nodes may be waiting for it.
     /// </summary>
     public DatabaseClient? LastRequestedDatabase { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
@@ -126,7 +131,10 @@ internal sealed class StartupLock
         return new Scope(() => Interlocked.Decrement(ref _openMigrations));
     }
 
-    /// <summary>True if the start-up code does not hold the lock, or has used no database for the given time.</summary>
+    /// <summary>
+    /// True if the start-up code does not hold the lock, or has used no database for the given time. A migration of such code counts as
+    /// idle, and may lose the write lock of its database.
+    /// </summary>
     public bool IsStalled(TimeSpan limit) => _hold?.IsHeld != true || IsIdle(limit);
 
     /// <summary>Waits without a timeout until this node has the start-up lock, or no longer needs it.</summary>
@@ -151,7 +159,10 @@ internal sealed class StartupLock
         }
     }
 
-    /// <summary>Releases the lock while the start-up code waits for an operator. The code's next statement acquires it again.</summary>
+    /// <summary>
+    /// Releases the start-up lock while the start-up code waits for an operator to allow a migration that a restore has undone, so that
+    /// nodes with another build can start. The code's next statement acquires it again.
+    /// </summary>
     public void ReleaseUntilNextUse() => Interlocked.Exchange(ref _hold, null)?.Dispose();
 
     /// <summary>

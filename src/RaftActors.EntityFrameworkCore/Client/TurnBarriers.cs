@@ -3,8 +3,9 @@ using RaftActors.Internal.Client.Requests;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// The read barriers of one <see cref="NodeTurn"/>. A node may have been evicted without knowing, and its draft would then be stale. So a
-/// transaction reads the draft only if the ticket has been the head at some moment after that transaction began to wait.
+/// The read barriers of one <see cref="NodeTurn"/>. A node may have been evicted from the write lock without knowing, and its draft (its
+/// private copy of the database) would then be stale. So a transaction reads the draft only if the ticket has been the head at some moment
+/// after that transaction began to wait.
 /// </summary>
 /// <remarks>
 /// Transactions are known by their numbers among the <see cref="WriteLock.Arrivals"/>. One barrier serves all that wait when it begins, and
@@ -13,25 +14,26 @@ namespace RaftActors.EntityFrameworkCore.Client;
 internal sealed class TurnBarriers(DatabaseClient client)
 {
     /// <summary>
-    /// The highest arrival number that is confirmed: the transactions up to it were already waiting when a successful read barrier or
-    /// commit began, and so need no barrier of their own.
+    /// The highest confirmed arrival number; a node numbers its transactions as they ask for the write lock. The transactions up to it were
+    /// already waiting when a successful read barrier or commit began, and so need no barrier of their own.
     /// </summary>
     private long _confirmed;
 
     /// <summary>
-    /// A read barrier that <see cref="PrefetchBarrier"/> has started for transactions that are still queued; null if there is none.
+    /// A read barrier that <see cref="PrefetchBarrier"/> has started for transactions that are still queued; null if there is none. It runs
+    /// while earlier transactions have the write lock, so that the queued ones need not wait for it later.
     /// </summary>
     private Barrier? _prefetched;
 
     /// <summary>
-    /// True if the transaction with this arrival number needs no read barrier, because a barrier or commit that began after its arrival has
-    /// succeeded.
+    /// True if the transaction with this arrival number (its position among those that have asked for the write lock) needs no read
+    /// barrier, because a barrier or commit that began after its arrival has succeeded.
     /// </summary>
     public bool IsConfirmed(long arrival) => arrival <= _confirmed;
 
     /// <summary>
-    /// Records that the transactions up to this arrival number need no further read barrier. Each still has to find the node's ticket at
-    /// the head of the queue.
+    /// Records that the transactions up to this arrival number (counted as they ask for the write lock) need no further read barrier,
+    /// because one has succeeded since. Each still has to check in the local queue that the node has the lock.
     /// </summary>
     public void Confirm(long arrivals) => _confirmed = Math.Max(_confirmed, arrivals);
 

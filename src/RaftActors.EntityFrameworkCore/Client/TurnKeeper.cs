@@ -4,8 +4,9 @@ using RaftActors.EntityFrameworkCore.Writes;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// Watches a <see cref="NodeTurn"/> until it ends. It renews the ticket, ends a turn that is unused or whose holder hangs, and tells health
-/// about a holder that is slow. It has a thread of its own, because blocking callers that wait for this very lock may exhaust the pool.
+/// Watches a <see cref="NodeTurn"/>, one period of this node with the write lock, until it ends. It renews the lock, ends a turn that is
+/// unused or whose holder hangs, and tells health about a holder that is slow. It has a thread of its own, because blocking callers that
+/// wait for this very lock may exhaust the pool.
 /// </summary>
 internal sealed class TurnKeeper(NodeTurn turn)
 {
@@ -21,17 +22,20 @@ internal sealed class TurnKeeper(NodeTurn turn)
     private readonly DatabaseClient _client = turn.Client;
 
     /// <summary>
-    /// The <see cref="Stopwatch"/> timestamp at which the ticket's last renewal was sent, or at which this keeper was created.
+    /// The <see cref="Stopwatch"/> timestamp at which the last renewal of the write lock was sent, or at which this keeper was created.
+    /// Renewals show waiting nodes that this one is alive.
     /// </summary>
     private long _renewedAt = Stopwatch.GetTimestamp();
 
     /// <summary>
-    /// The turn's holder at the last check; null if it had none. A different holder restarts the measurement of the wait.
+    /// The writer that was using this node's write lock at the last check; null if there was none. A different one restarts the measurement
+    /// of how long others have been waiting.
     /// </summary>
     private LockHold? _holder;
 
     /// <summary>
-    /// The <see cref="Stopwatch"/> timestamp since which other writers have been waiting for the current holder; null while none waits.
+    /// The <see cref="Stopwatch"/> timestamp since which other writers have been waiting for the current holder of the write lock; null
+    /// while none waits. A long wait causes a health warning, and costs an idle holder the lock.
     /// </summary>
     private long? _contendedSince;
 
@@ -39,8 +43,9 @@ internal sealed class TurnKeeper(NodeTurn turn)
     private bool _hasWarned;
 
     /// <summary>
-    /// The loop of the keeper's thread: checks the turn periodically until it ends. A turn that may linger is also checked at each change
-    /// of the queue.
+    /// The loop of the keeper's thread: checks this node's hold on the write lock periodically until that ends, to renew it or give it up.
+    /// If the node may keep the lock while it is unused, each change of the lock's queue causes a check too, so that another node gets it
+    /// at once.
     /// </summary>
     public void Run()
     {
@@ -66,8 +71,9 @@ internal sealed class TurnKeeper(NodeTurn turn)
     };
 
     /// <summary>
-    /// Checks the turn once. It ends the turn if the member has stopped, if the ticket was evicted, or if the turn is unused and has
-    /// lingered long enough or is wanted by others. Otherwise it checks the holder, and keeps the ticket renewed.
+    /// Checks this node's turn with the write lock once. It gives the lock up if the member has stopped, if the node was evicted, or if the
+    /// lock is unused and either has been so for a while or is wanted by others. Otherwise it checks the holder, and keeps the lock
+    /// renewed.
     /// </summary>
     private void CheckTurn()
     {
@@ -100,12 +106,14 @@ internal sealed class TurnKeeper(NodeTurn turn)
         }
     }
 
-    /// <summary>True if an unused turn may keep the lock for a next transaction: nobody else waits, and its last use was recent.</summary>
+    /// <summary>
+    /// True if the node may keep its unused write lock for a next transaction: nobody else waits, and its last use was recent.
+    /// </summary>
     private bool MayLinger() => !turn.IsContended && Stopwatch.GetElapsedTime(turn.ReleasedAt) < NodeTurn.TimeSlice;
 
     /// <summary>
-    /// Checks the writer that holds the lock. If it hangs while others wait, the turn ends. Otherwise the ticket is renewed, and a holder
-    /// that has kept others waiting for long causes a health warning.
+    /// Checks the writer that holds the lock. If it hangs while others wait, it loses the lock. Otherwise the lock is renewed (unless the
+    /// holder is idle and nobody waits), and a holder that has kept others waiting for long causes a health warning.
     /// </summary>
     private void CheckHolder(LockHold holder)
     {
@@ -141,8 +149,8 @@ internal sealed class TurnKeeper(NodeTurn turn)
     }
 
     /// <summary>
-    /// True if the holder has shown no activity for <see cref="MaxIdle"/>. A migration counts as idle only when its start-up code has
-    /// stalled. The start-up lock never does, because it has its own <see cref="LockHold.WhyHung"/>.
+    /// True if the holder of the write lock has shown no activity for <see cref="MaxIdle"/>. A migration counts as idle only when its
+    /// start-up code has stalled. The start-up lock never does, because it has its own <see cref="LockHold.WhyHung"/>.
     /// </summary>
     private bool IsIdle(LockHold holder) => holder.Kind switch
     {
@@ -152,7 +160,7 @@ internal sealed class TurnKeeper(NodeTurn turn)
         _ => holder.IdleTime > MaxIdle,
     };
 
-    /// <summary>Renews the ticket if the renewal interval has passed, so that waiting nodes do not evict it.</summary>
+    /// <summary>Renews this node's write lock if the renewal interval has passed, so that waiting nodes do not evict it.</summary>
     private void RenewIfDue()
     {
         if (Stopwatch.GetElapsedTime(_renewedAt) >= WriteLock.RenewalInterval(_client.Link.Settings))

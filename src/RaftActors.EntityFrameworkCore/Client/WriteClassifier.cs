@@ -9,7 +9,8 @@ namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
 /// Finds the <see cref="WriteKind"/> of a write outside of a transaction, which decides whether it can go straight to the log. It caches
-/// the portable texts, so that most writes need no read view for that. Thread-safe.
+/// the texts that can (the portable ones: cheap, with the same result on every version of SQLite), so that most writes need no read view
+/// for that. Thread-safe.
 /// </summary>
 internal sealed class WriteClassifier
 {
@@ -17,17 +18,22 @@ internal sealed class WriteClassifier
     private const int MaxCachedCharacters = 1 << 20;
 
     /// <summary>
-    /// The cache of portable SQL. The key is a text and which of its parameters are of type REAL; the value is the hash of the schema on
-    /// which that was found to be portable.
+    /// The cache of portable SQL: writes that are cheap and have the same result on every version of SQLite, and so can go straight to the
+    /// log. The key is a text and which of its parameters are of type REAL; the value is the hash of the schema on which that was found to
+    /// be portable.
     /// </summary>
     private readonly ConcurrentDictionary<(string Sql, string Reals), ulong> _portable = new();
 
-    /// <summary>The total length of the SQL that was added to the cache since it was last cleared.</summary>
+    /// <summary>
+    /// The total length of the SQL that was added to the cache of classified writes since it was last cleared. The cache is cleared when
+    /// this gets too large, which bounds its memory.
+    /// </summary>
     private int _characters;
 
     /// <summary>
-    /// Classifies a write without a read barrier, from the cache or on the local replica as it is. So the result may be for an outdated
-    /// schema. Returns null if no view is available, or a step cannot be prepared on it.
+    /// Finds out whether a write can go straight to the log, or has to run on a private copy first. It uses no read barrier, and answers
+    /// from the cache or on the local replica as it is. So the result may be for an outdated schema. Returns null if no view is available,
+    /// or a step cannot be prepared on it.
     /// </summary>
     public Result? TryClassify(Step[] steps, ViewPool? views)
     {
@@ -40,8 +46,9 @@ internal sealed class WriteClassifier
     }
 
     /// <summary>
-    /// Classifies a write on the given view, updates the cache, and returns the view to its pool. The write has the most demanding kind of
-    /// its steps. Returns null if a step cannot be prepared on the view.
+    /// Finds out on the given read view whether a write can go straight to the log, or has to run on a private copy first. It updates the
+    /// cache, and returns the view to its pool. The write has the most demanding kind of its steps. Returns null if a step cannot be
+    /// prepared on the view.
     /// </summary>
     public Result? TryClassify(Step[] steps, ClientView view)
     {
@@ -69,8 +76,8 @@ internal sealed class WriteClassifier
     }
 
     /// <summary>
-    /// Returns a step's key in the cache: its SQL, and which of its parameters are of type REAL. The same SQL may be portable with other
-    /// values and not with those, because versions of SQLite convert them to text differently.
+    /// Returns a step's key in the cache: its SQL, and which of its parameters are of type REAL. The same SQL may be portable (have the
+    /// same result on all members) with other values and not with those, because versions of SQLite convert them to text differently.
     /// </summary>
     private static (string Sql, string Reals) KeyOf(Step step)
     {
@@ -81,8 +88,8 @@ internal sealed class WriteClassifier
     }
 
     /// <summary>
-    /// Returns the hash of the schema on which the cache knows all steps to be portable; null if a step is not cached, or if they were
-    /// cached for different schemas.
+    /// Returns the hash of the schema on which the cache knows all steps to be portable, that is safe to send straight to the log; null if
+    /// a step is not cached, or if they were cached for different schemas.
     /// </summary>
     private ulong? FindCached(Step[] steps)
     {
@@ -101,8 +108,8 @@ internal sealed class WriteClassifier
     }
 
     /// <summary>
-    /// Updates the cache with a step's classification: adds a portable step, and removes any other. A cache that has grown too large is
-    /// cleared.
+    /// Updates the cache with a step's classification: adds a portable step (one that can go straight to the log), and removes any other. A
+    /// cache that has grown too large is cleared.
     /// </summary>
     private void Remember(Step step, WriteKind kind, ulong schema)
     {
@@ -120,6 +127,8 @@ internal sealed class WriteClassifier
         }
     }
 
-    /// <summary>The kind of a write, and the hash of the schema for which that holds.</summary>
+    /// <summary>
+    /// The kind of a write, which says whether it can go straight to the log, and the hash of the schema for which that holds.
+    /// </summary>
     public readonly record struct Result(WriteKind Kind, ulong Schema);
 }

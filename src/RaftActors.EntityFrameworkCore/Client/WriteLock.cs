@@ -7,14 +7,14 @@ namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
 /// This node's side of the database's cluster-wide write lock; each <see cref="DatabaseClient"/> has one. The node's writers queue here,
-/// and follow each other within a <see cref="NodeTurn"/>. So a node has only one ticket in the replicated <see cref="WriteQueue"/>, and
-/// delays the other nodes only once if it dies. Thread-safe.
+/// and follow each other within a <see cref="NodeTurn"/>, one period in which the node has the lock. So a node has only one place (its
+/// ticket) in the replicated <see cref="WriteQueue"/>, and delays the other nodes only once if it dies. Thread-safe.
 /// </summary>
 internal sealed class WriteLock(DatabaseClient client)
 {
     /// <summary>
     /// The lock hold of the migration that the current asynchronous flow runs in; null outside of migrations. It lets other contexts in
-    /// that flow use the migration's turn, instead of waiting for it for ever.
+    /// that flow write under the migration's lock, instead of waiting for it for ever.
     /// </summary>
     private static readonly AsyncLocal<LockHold?> MigrationOfFlow = new();
 
@@ -22,12 +22,15 @@ internal sealed class WriteLock(DatabaseClient client)
     private readonly FifoGate _gate = new();
 
     /// <summary>
-    /// This node's latest turn; null before the first. It may still be joining the queue, or may have ended. Only the writer inside
-    /// <see cref="_gate"/> sets it.
+    /// This node's latest turn, a period with the write lock that its writers share; null before the first. It may still be joining the
+    /// queue, or may have ended. Only the writer inside <see cref="_gate"/> sets it.
     /// </summary>
     private volatile NodeTurn? _turn;
 
-    /// <summary>The counter behind <see cref="Arrivals"/>. Each transaction increments it when it begins to wait for the lock.</summary>
+    /// <summary>
+    /// How many transactions of this node have asked for the write lock; the counter behind <see cref="Arrivals"/>. It numbers them, so
+    /// that one read barrier can serve all that were already waiting when it began.
+    /// </summary>
     private long _arrivals;
 
     /// <summary>
@@ -45,12 +48,13 @@ internal sealed class WriteLock(DatabaseClient client)
     /// <summary>The lock hold of the running migration of this database in the caller's asynchronous flow; null if there is none.</summary>
     private LockHold? Migration => MigrationOfFlow.Value is { HasEnded: false } hold && hold.Turn.Client == client ? hold : null;
 
-    /// <summary>How often the node that holds the lock renews its ticket, to show the waiters that it is alive.</summary>
+    /// <summary>How often the node that holds the write lock renews it through the log, to show the waiters that it is alive.</summary>
     public static TimeSpan RenewalInterval(StreamSettings settings) => settings.ElectionTimeoutMax / 8;
 
     /// <summary>
-    /// How long a waiter lets the head of the queue stay unchanged before it evicts that head. For a node's turn this is longer than an
-    /// election, during which the node cannot renew. For the shared turn it is short, because its writes lose only their place.
+    /// How long a waiter lets the head of the write lock's queue stay unchanged before it evicts that head. For a node this is longer than
+    /// an election, during which the node cannot renew. For the shared turn, the place of all blocked writes outside of transactions, it is
+    /// short, because those lose only their place.
     /// </summary>
     public static TimeSpan EvictionTimeoutOf(Turn head, StreamSettings settings) =>
         head.Ticket == Turn.Shared ? RenewalInterval(settings) / 2 : settings.ElectionTimeoutMax * 1.5;
@@ -62,8 +66,9 @@ internal sealed class WriteLock(DatabaseClient client)
         failure.Answer is ProposalRefused { Code: RefusalCode.ReadOnly or RefusalCode.DiskFull };
 
     /// <summary>
-    /// Acquires the write lock for a transaction: waits behind this node's other writers, and then for the node's turn. The returned hold
-    /// has a draft with every write that was acknowledged before this call. Within a migration, it uses the migration's turn.
+    /// Acquires the write lock for a transaction: waits behind this node's other writers, and then until the node has the lock. The
+    /// returned hold has a private copy of the database with every write that was acknowledged before this call. Within a migration, it
+    /// uses the migration's lock. While the stream takes no writes, the hold has no lock, and its transaction can only read.
     /// </summary>
     /// <param name="owner">The name of the context, for health and the log.</param>
     /// <param name="signature">The <see cref="Sqlite.Clients.OwnFunctions.Signature"/> of the transaction's connection.</param>
@@ -104,8 +109,9 @@ internal sealed class WriteLock(DatabaseClient client)
     }
 
     /// <summary>
-    /// Acquires the write lock for a migration or the start-up lock: ends this node's current turn, and waits for a new one. The returned
-    /// hold has that turn to itself, and no draft. The turn ends with the hold.
+    /// Acquires the write lock for a migration or the start-up lock: waits behind this node's other writers, gives up the lock if the node
+    /// still has it, and queues for it again. The returned hold shares the lock with no other writer and has no copy of the database. The
+    /// lock is released with the hold.
     /// </summary>
     /// <param name="owner">The name of the context, for health and the log.</param>
     /// <param name="kind"><see cref="HoldKind.Migration"/> or <see cref="HoldKind.Startup"/>.</param>
@@ -151,8 +157,8 @@ internal sealed class WriteLock(DatabaseClient client)
     }
 
     /// <summary>
-    /// Ends this node's turn if no writer uses it, and it only lingers for a next transaction. A write outside of a transaction calls this
-    /// first, because the turn would block it.
+    /// Gives up the write lock if this node only keeps it for a next transaction, and none of its writers uses or awaits it. A write
+    /// outside of a transaction calls this first, because the lock would block it.
     /// </summary>
     public void EndIdleTurn()
     {
@@ -163,14 +169,15 @@ internal sealed class WriteLock(DatabaseClient client)
     }
 
     /// <summary>
-    /// Withdraws this node's ticket from the queue before the member stops. The ticket would otherwise hold up the other nodes until they
-    /// evict it.
+    /// Withdraws this node from the write lock's queue before the member stops. Its place there would otherwise hold up the other nodes
+    /// until they evict it.
     /// </summary>
     public Task LeaveBeforeStopAsync() => _turn?.LeaveBeforeStopAsync() ?? Task.CompletedTask;
 
     /// <summary>
-    /// Returns this node's turn if it still holds the lock, and otherwise waits for a new one. While the stream takes no writes, it returns
-    /// a turn without the lock, in which the transaction can only read: some applications open a transaction for each query.
+    /// Returns this node's turn (its period with the write lock) if that still lasts, and otherwise waits for a new one. While the stream
+    /// takes no writes, it returns a turn without the lock, in which the transaction can only read: some applications open a transaction
+    /// for each query.
     /// </summary>
     private async ValueTask<NodeTurn> TurnForTransactionAsync(FifoGate.Pass pass, CallContext call)
     {
@@ -186,8 +193,8 @@ internal sealed class WriteLock(DatabaseClient client)
     }
 
     /// <summary>
-    /// Creates a new turn for this node, and waits until its ticket is the head of the replicated queue. The new turn is told of the
-    /// previous one if that was in use a moment ago, which lets it linger between transactions.
+    /// Creates a new turn for this node, and waits until it is the head of the replicated queue, and so has the write lock. The new turn is
+    /// told of the previous one if that was in use a moment ago, which lets it keep the lock between transactions.
     /// </summary>
     private async ValueTask<NodeTurn> JoinAsync(CallContext call)
     {

@@ -120,7 +120,8 @@ internal sealed class OneCommandSave(
 
     /// <summary>
     /// True if EF Core has to check the current step's result and read its generated values. If the command has failed, only the failed
-    /// steps count. Otherwise all do, except for tolerated conflicts without values to read.
+    /// steps count. Otherwise all do, except for rows whose concurrency conflict an interceptor has suppressed, and that have no values to
+    /// read.
     /// </summary>
     private bool MustConsume(StepResult result)
     {

@@ -9,6 +9,10 @@ namespace RaftActors.EntityFrameworkCore.Provider;
 /// Turns the batches of a save into the steps of one command. EF Core would take each generated key before it prepares the rows that refer
 /// to it. Here those rows get a reference to the step that generates the key.
 /// </summary>
+/// <param name="tracker">EF Core's view of the tracked entities, which finds the principal of a foreign key.</param>
+/// <param name="parameters">
+/// A command that never runs. EF Core's type mappings need one to create the parameters that convert values.
+/// </param>
 internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
 {
     /// <summary>

@@ -47,8 +47,8 @@ internal sealed class TextRunner(ReplicatedConnection connection)
     }
 
     /// <summary>
-    /// Runs the parts of a text so that all or none take effect, in an implicit transaction if that is needed. A text that fails leaves
-    /// nothing, not even foreign keys that it has turned off and meant to turn on again.
+    /// Runs the parts of a command's text (its SQL and its pragmas) so that all or none take effect, in an implicit transaction if that is
+    /// needed. A text that fails leaves nothing, not even foreign keys that it has turned off and meant to turn on again.
     /// </summary>
     private async ValueTask<StepResult> RunAtomicallyAsync(List<TextPart> parts, StateParameters parameters, CallContext call)
     {

@@ -5,7 +5,8 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.EntityFrameworkCore.Writes;
 
 /// <summary>
-/// The result that the steps of a commit had on their draft. Each member reaches this same result, or does not apply the commit.
+/// The result that the steps of a commit had on their draft, the private copy of the database on which their transaction ran. Each member
+/// reaches this same result, or does not apply the commit.
 /// </summary>
 /// <param name="Library">The <see cref="SqliteLibrary.Version"/> of the draft's node.</param>
 /// <param name="DigestChange">By how much the steps change the digest (the checksum) of the database's content.</param>
@@ -18,13 +19,15 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
     public Step[]? Rows { get; init; }
 
     /// <summary>
-    /// True if the SQL took so long on the draft that members should apply the <see cref="Rows"/> instead of repeating it.
+    /// True if the SQL took so long on its own node that members should apply the changed <see cref="Rows"/>, if the commit has them,
+    /// instead of repeating it.
     /// </summary>
     public bool IsSlow { get; init; }
 
     /// <summary>
-    /// Applies the commit on a member, within a command, and checks the result against the draft's digest. It runs the changed rows in
-    /// place of the SQL if it has them, and the SQL was slow, ran on another version of SQLite, or gives another result here.
+    /// Applies the commit on a member, within a command, so that the data is as it was on the draft (the transaction's private copy), which
+    /// a checksum of the content confirms. It runs the changed rows in place of the SQL if it has them, and the SQL was slow, ran on
+    /// another version of SQLite, or gives another result here. In that last case, the checksum is not compared again.
     /// </summary>
     /// <exception cref="CommandAbortedException">
     /// This member cannot reach the result. A rejection would be wrong, because other members may apply the commit.
@@ -70,8 +73,8 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
     }
 
     /// <summary>
-    /// Compares the digest of the member's content with the expected one. Returns the reason for an error message if they differ; null if
-    /// they are equal.
+    /// Compares the digest (the checksum) of the member's content with the one that the commit has led to on its own node. Returns the
+    /// reason for an error message if they differ; null if they are equal.
     /// </summary>
     private static string? Verify(ulong digest, WriteSession session) =>
         session.Digest.ComputeValue() == digest ? null : "it leads to other data.";
@@ -83,9 +86,9 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
     private string? RunRows(WriteSession session) => session.WriteRows(() => Run(Rows!, session));
 
     /// <summary>
-    /// Runs the SQL, and if that misses the draft's result, undoes it and applies the changed rows instead. Even the same version of SQLite
-    /// may give another result: on another platform, or if either file has a damaged row. Returns why the rows have failed; null on
-    /// success.
+    /// Runs the SQL, and if that misses the result that the transaction had on its own node, undoes it and applies the changed rows
+    /// instead. Even the same version of SQLite may give another result: on another platform, or if either file has a damaged row. Returns
+    /// why the rows have failed; null on success.
     /// </summary>
     private string? RunStepsOrRows(IEnumerable<Step> steps, ulong digest, WriteSession session)
     {

@@ -4,7 +4,7 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// The command that stores one part of a large commit. Members keep the part until that commit is applied. It may be sent more than once.
 /// </summary>
 /// <param name="Ticket">
-/// The ticket of the sender's turn. The part is kept only while this is the head of the <see cref="WriteQueue"/>.
+/// The ID of the sender's place in the write lock's <see cref="WriteQueue"/>. The part is kept only while that has the lock.
 /// </param>
 /// <param name="Before">The commit's number, and how many of its parts come before this one.</param>
 /// <param name="Bytes">This part's share of the encoded steps; see <see cref="PartFormat"/>.</param>

@@ -56,8 +56,8 @@ internal abstract record Request
     }
 
     /// <summary>
-    /// Reads the commit of a large write: the <see cref="Upload"/> that has its steps, and then the write itself. That must be a draft's
-    /// commit without changed rows; anything else is a format error.
+    /// Reads the entry that commits a large write: the <see cref="Upload"/>, which names the parts that were sent before with its steps,
+    /// and then the write itself. That must be a transaction's commit without a list of changed rows; anything else is a format error.
     /// </summary>
     private static WriteRequest ReadUploaded(BinaryReader from)
     {

@@ -18,8 +18,8 @@ internal sealed record Step(string Sql, string[] Names, object?[] Values)
     public bool ExpectsOneRow { get; init; }
 
     /// <summary>
-    /// The time, the random seed and the options with which the step has run in a transaction's draft. Members adopt them, so that it has
-    /// the same results again. Null for a step that has not run on a draft.
+    /// The time, the random seed and the options with which the step has run in a transaction's draft, the private copy of the database on
+    /// its own node. Members adopt them, so that it has the same results again. Null for a step that has not run on a draft.
     /// </summary>
     public StatementContext? Context { get; init; }
 

@@ -4,7 +4,8 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// Identifies the first parts of a commit that is too large for one log entry: those that are stored so far, or all of them.
 /// </summary>
 /// <param name="Number">
-/// The commit's number among the large commits of its ticket, from 1. One turn may have several, as a migration does.
+/// The commit's number, from 1, among the large commits that a node sends during one turn with the write lock. A migration may have
+/// several.
 /// </param>
 /// <param name="Parts">The number of parts.</param>
 internal readonly record struct Upload(int Number, int Parts)

@@ -18,8 +18,8 @@ internal static class WriteFormat
     private const byte GeneratedType = 5;
 
     /// <summary>
-    /// How many numbers a step's context has: the time, the random seed, and three counters of SQLite. Each is stored as its XOR with that
-    /// of the previous step, which is mostly small.
+    /// How many numbers a step's context has, with which members repeat it exactly: the time, the random seed, and three counters of
+    /// SQLite. Each is stored as its XOR with that of the previous step, which is mostly small.
     /// </summary>
     private const int ContextNumbers = 5;
 
@@ -97,7 +97,9 @@ internal static class WriteFormat
         return bytes + (characters * MaxBytesPerCharacter);
     }
 
-    /// <summary>Reads the draft's result of a commit, as <see cref="WriteDraft"/> has written it.</summary>
+    /// <summary>
+    /// Reads the result that a commit had on its own node, which members have to reproduce, as <see cref="WriteDraft"/> has written it.
+    /// </summary>
     private static DraftResult ReadDraft(BinaryReader from)
     {
         byte flags = from.ReadByte();
@@ -109,7 +111,8 @@ internal static class WriteFormat
     }
 
     /// <summary>
-    /// Writes the draft's result of a commit: flags, the version of SQLite, the change of the digest, and the changed rows if it has them.
+    /// Writes the result that a commit had on its own node, which members have to reproduce: flags, the version of SQLite, the change of
+    /// the content's checksum, and the changed rows if it has them.
     /// </summary>
     private static void WriteDraft(BinaryWriter to, DraftResult draft)
     {

@@ -19,13 +19,14 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
     public static WriteQueue Empty { get; } = new(0, []);
 
     /// <summary>
-    /// The turn that holds the write lock. For an empty queue it is the shared turn, so that writes outside of transactions are applied at
-    /// once.
+    /// The turn that holds the write lock. For an empty queue it is the shared turn, which stands for all writes outside of transactions,
+    /// so that those are applied at once.
     /// </summary>
     public Turn Head => Turns is [var head, ..] ? head : new(Turn.Shared);
 
     /// <summary>
-    /// The parts of a large commit that the head has stored so far. It has no parts once that commit is applied, or the head has left.
+    /// Which large commit the lock's holder is sending in several log entries, and how many of those parts are stored so far. It has no
+    /// parts once that commit is applied, or the holder has left.
     /// </summary>
     public Upload Upload { get; init; }
 
@@ -53,15 +54,18 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
         }
     });
 
-    /// <summary>True if the ticket is in the queue, as the holder or as a waiter.</summary>
+    /// <summary>True if the ticket (the ID of a turn) is in the queue, as the lock's holder or as a waiter.</summary>
     public bool Has(long ticket) => IndexOf(ticket) >= 0;
 
-    /// <summary>Returns the queue with the ticket added at its end; the same queue if it has that ticket already.</summary>
+    /// <summary>
+    /// Returns the queue with the ticket (the ID of a node's turn) added at its end, to wait for the write lock; the same queue if it has
+    /// that ticket already.
+    /// </summary>
     public WriteQueue Join(long ticket) => Has(ticket) ? this : WithTurns(Turns.Add(new(ticket)));
 
     /// <summary>
-    /// Returns the queue with the head's count raised, which shows waiters that its node is alive; the same queue if the ticket is not the
-    /// head.
+    /// Returns the queue with the lock holder's count of renewals raised, which shows waiters that its node is alive; the same queue if the
+    /// ticket is not the head.
     /// </summary>
     public WriteQueue Renew(long ticket) => IndexOf(ticket) == 0 ? AddToCount(0, 1) : this;
 
@@ -71,25 +75,28 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
     public WriteQueue Leave(long ticket) => IndexOf(ticket) is >= 0 and var index ? WithTurns(Turns.RemoveAt(index)) : this;
 
     /// <summary>
-    /// Returns the queue without its head, if the head's ticket and count are still those that a waiter has seen. A head that has renewed
-    /// meanwhile is alive, and stays.
+    /// Returns the queue without its head, the lock's holder, if the head's ticket and count are still those that a waiter has seen. A head
+    /// that has renewed meanwhile is alive, and stays.
     /// </summary>
     public WriteQueue Evict(Turn seen) => Head == seen ? Leave(seen.Ticket) : this;
 
     /// <summary>
-    /// Returns the queue with one more blocked write counted in the shared turn. The first such write adds that turn at the end.
+    /// Returns the queue with one more blocked write counted in the shared turn, the one place in which all writes outside of transactions
+    /// wait for the lock. The first such write adds that turn at the end.
     /// </summary>
     public WriteQueue AddWaitingWrite() =>
         IndexOf(Turn.Shared) is >= 0 and var index ? AddToCount(index, 1) : WithTurns(Turns.Add(new(Turn.Shared, 1)));
 
     /// <summary>
-    /// Returns the queue with one write fewer counted in the shared turn, which must be the head. The last write ends that turn.
+    /// Returns the queue after a blocked write outside of a transaction has been sent again and let through. The shared turn of such
+    /// writes, which must be the head, counts one fewer. The last write ends that turn, so that the next node gets the lock.
     /// </summary>
     public WriteQueue RemoveWaitingWrite() => Head.Count > 1 ? AddToCount(0, -1) : Leave(Turn.Shared);
 
     /// <summary>
-    /// Returns the queue without the shared turn if that is its only one. This is the rule of release 0.6.0, which keeps the shared turn
-    /// only beside that of a node. Blocked writes can then starve: a busy node joins the empty queue again before they arrive.
+    /// Returns the queue without the shared turn (the place of the blocked writes outside of transactions) if that is its only one. This is
+    /// the rule of release 0.6.0, which keeps the shared turn only beside that of a node. Blocked writes can then starve: a busy node joins
+    /// the empty queue again before they arrive.
     /// </summary>
     public WriteQueue WithoutLoneSharedTurn() => Turns is [{ Ticket: Turn.Shared }] ? this with { Turns = [] } : this;
 
@@ -105,7 +112,10 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
         return index;
     }
 
-    /// <summary>Returns the queue with the count of the turn at that position changed by the given amount.</summary>
+    /// <summary>
+    /// Returns the queue with the count of the turn at that position changed by the given amount. That count is a node's renewals or, for
+    /// the shared turn, the number of waiting writes.
+    /// </summary>
     private WriteQueue AddToCount(int index, int change) =>
         WithTurns(Turns.SetItem(index, Turns[index] with { Count = Turns[index].Count + change }));
 

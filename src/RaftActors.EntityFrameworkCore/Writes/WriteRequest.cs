@@ -8,31 +8,36 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 
 /// <summary>
 /// The command that writes to the database: SQL steps that are applied together or not at all. It is either the commit of a transaction,
-/// which has already run on a draft, or a write outside of a transaction.
+/// which has already run on a draft (a private copy of the database), or a write outside of a transaction.
 /// </summary>
 internal sealed partial record WriteRequest(Step[] Steps) : Request
 {
-    /// <summary>The bytes to reserve in a log entry beside a request's own: more than a ticket and the envelope of a command add.</summary>
+    /// <summary>
+    /// The bytes to reserve in a log entry beside an encoded write or part, when deciding whether it fits. It is more than is added later:
+    /// the write lock's ticket, and the wrapping as a typed command.
+    /// </summary>
     public const int EnvelopeBytes = 256;
 
     /// <summary>
     /// The most time that a transaction's writes may have spent in slow regular expressions, if its commit makes every member repeat them.
+    /// Beyond that, the commit is refused, unless it can carry its changed rows instead, or belongs to a migration.
     /// </summary>
     private static readonly TimeSpan MaxRepeatedBacktracking = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The ticket of the sender's turn; <see cref="Turn.Shared"/> for a write outside of a transaction. The write is applied only if this
-    /// is the head of the <see cref="WriteQueue"/>.
+    /// The ID of the sender's place in the write lock's queue; <see cref="Turn.Shared"/> for a write outside of a transaction. The write is
+    /// applied only if this is the head of the <see cref="WriteQueue"/>, which fences off a node that has lost the lock.
     /// </summary>
     public long Ticket { get; init; } = Turn.Shared;
 
     /// <summary>
-    /// True if the ticket stays the head after this write; false if the write also releases the lock, which saves a log entry.
+    /// True if the sender's node keeps the write lock after this write; false if the write also releases the lock, which saves a log entry.
     /// </summary>
     public bool KeepsLock { get; init; }
 
     /// <summary>
-    /// True if this write outside of a transaction was blocked before, and so is counted in the shared turn. Applying it lowers that count.
+    /// True if this write outside of a transaction was blocked before by the write lock, and so is counted as waiting in the lock's queue.
+    /// Applying it lowers that count, and the next node gets the lock at 0.
     /// </summary>
     public bool HasWaited { get; init; }
 
@@ -55,14 +60,15 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
     public (long Changes, long LastRowid) Counters { get; init; }
 
     /// <summary>
-    /// For a write that has not run on a draft: the hash of the schema for which its node has found it to be portable. Members run it only
-    /// on that schema. Null for a commit, and under version 1 of the commands.
+    /// For a write that goes straight to the log: the hash of the schema on which its node has found it to be cheap, and to have the same
+    /// result on every version of SQLite. Members run it only on that schema. Null for any other write, and while a member may run release
+    /// 0.6.0.
     /// </summary>
     public ulong? Schema { get; init; }
 
     /// <summary>
-    /// For a commit: the result that the steps had on their draft, which each member has to reproduce. Null for other writes, and for
-    /// commits that release 0.6.0 has written.
+    /// For a commit: the result that the steps had on their draft (the transaction's private copy of the database), which each member has
+    /// to reproduce. Null for other writes, and for commits that release 0.6.0 has written.
     /// </summary>
     public DraftResult? Draft { get; init; }
 
@@ -79,7 +85,8 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
     public bool AltersTables => ChangesSchema && Draft is { DigestChange: not 0 } && Steps.Any(static s => TableChange().IsMatch(s.Sql));
 
     /// <summary>
-    /// Builds the commit of a transaction: the request that repeats the writes of its finished draft. The caller holds the draft's gate.
+    /// Builds the commit of a transaction: the request with which members repeat the writes of its finished draft, its private copy of the
+    /// database. It has no steps if nothing was written. The caller holds the draft's mutex.
     /// </summary>
     /// <param name="draft">The draft on which the transaction has run.</param>
     /// <param name="maxBytes">
@@ -115,8 +122,9 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
     }
 
     /// <summary>
-    /// Runs the write's steps on a member's connection or on a draft. A commit has to reproduce its draft's result; any other write returns
-    /// the results of its steps. The caller undoes the changes if the verdict is <see cref="Verdict.Failed"/>.
+    /// Runs the write's steps on a member's connection or on a draft (a private copy of the database). A commit has to reproduce the result
+    /// that it had on its own node; any other write returns the results of its steps. The caller undoes the changes if the verdict is
+    /// <see cref="Verdict.Failed"/>.
     /// </summary>
     /// <param name="session">A member's session within a command, or a draft.</param>
     /// <param name="uploaded">The steps of the write's <see cref="Upload"/>, if it has one.</param>
@@ -141,8 +149,9 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
     }
 
     /// <summary>
-    /// Runs the steps of a write that has no draft's result, up to the first SQL error, and checks the deferred foreign keys. It continues
-    /// after an unexpected number of changed rows, so that a client which tolerates such conflicts learns of all at once.
+    /// Runs the steps of a write that brings no result to reproduce, such as one outside of a transaction, up to the first SQL error, and
+    /// checks the deferred foreign keys. It continues after an unexpected number of changed rows, so that a client which tolerates such
+    /// conflicts learns of all at once.
     /// </summary>
     private Outcome RunSteps(WriteSession session)
     {
@@ -181,7 +190,10 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
     [GeneratedRegex(@"\b(DROP|ALTER)\s+TABLE\b", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex TableChange();
 
-    /// <summary>Converts a statement that a draft has recorded into a step, with the time and the random seed that it had there.</summary>
+    /// <summary>
+    /// Converts a statement that a transaction has run on its own node into a step of its commit. The step keeps the time and the random
+    /// seed, so that members get the same result.
+    /// </summary>
     private static Step StepOf(DraftLog.Entry entry) =>
         new(entry.Sql, Array.ConvertAll(entry.Names, static name => name ?? ""), entry.Values) { Context = entry.Context };
 

@@ -2,20 +2,30 @@ namespace RaftActors.Features.Answers;
 
 /// <summary>
 /// The gate that the answers to applied commands pass. It is normally open. While it is closed, it keeps the answers that this member has
-/// promised not to give yet, in log order, because their entries may still be skipped. Not thread-safe.
+/// promised not to give yet, in log order, because their entries may still be skipped: a later leader may leave out a command that throws
+/// only if nobody has acknowledged it. Not thread-safe.
 /// </summary>
 internal sealed class AnswerGate : IAnswerGate
 {
     /// <summary>The answers that the closed gate has kept back, in log order.</summary>
     private readonly Queue<IWithheldAnswers> _withheld = new();
 
-    /// <summary>The index of the latest answers that were withheld. It stays when they are released.</summary>
+    /// <summary>
+    /// The log index of the latest entry whose answer was withheld, up to which opening the gate releases answers. It stays when they are
+    /// released.
+    /// </summary>
     private LogIndex _lastWithheld;
 
-    /// <summary>The last index that the state machine has applied, as <see cref="TryPass"/> was told.</summary>
+    /// <summary>
+    /// The last index that the state machine has applied, as <see cref="TryPass"/> was told. Closing the gate makes it the last entry that
+    /// may be answered.
+    /// </summary>
     private LogIndex _applied;
 
-    /// <summary>The last entry that may be answered while the gate is closed; null while it is open.</summary>
+    /// <summary>
+    /// The last entry whose client may be answered while the gate is closed; null while it is open. Later entries stay unacknowledged, so
+    /// that a later leader may still skip them.
+    /// </summary>
     private LogIndex? _limit;
 
     /// <summary>
@@ -60,8 +70,8 @@ internal sealed class AnswerGate : IAnswerGate
     }
 
     /// <summary>
-    /// Closes the gate, so that the answers to all entries applied from now on are withheld. A gate that is closed already keeps a lower
-    /// limit.
+    /// Closes the gate, so that the answers to all entries applied from now on are withheld, and a later leader may still skip those
+    /// entries. A gate that is closed already keeps a lower limit.
     /// </summary>
     /// <returns>The last entry that has been applied. No later one has been answered.</returns>
     public LogIndex Close()

@@ -9,7 +9,10 @@ internal interface IAnswerGate
     /// <summary>The highest index whose answer is withheld; null if no caller waits for one.</summary>
     LogIndex? LastWithheld { get; }
 
-    /// <summary>Withholds the answers to all entries that are applied from now on.</summary>
+    /// <summary>
+    /// Withholds the answers to all entries that are applied from now on. Those stay unacknowledged, so that a later leader may still skip
+    /// one that throws.
+    /// </summary>
     /// <returns>The last entry that has been applied. No later one has been answered.</returns>
     LogIndex Close();
 
@@ -23,13 +26,17 @@ internal interface IAnswerGate
     void Abandon();
 }
 
-/// <summary>The answers to a run of applied entries.</summary>
+/// <summary>
+/// The answers that the clients of some consecutive applied entries are waiting for, while a closed answer gate keeps them back.
+/// </summary>
 internal interface IWithheldAnswers
 {
-    /// <summary>The last entry of the run.</summary>
+    /// <summary>
+    /// The log index of the last entry that these answers belong to. They are given once the gate lets that index through.
+    /// </summary>
     LogIndex Index { get; }
 
-    /// <summary>False when all callers have timed out.</summary>
+    /// <summary>True while a caller still waits for one of these answers; false when all have timed out.</summary>
     bool IsAwaited { get; }
 
     /// <summary>Gives the callers their results.</summary>

@@ -28,7 +28,10 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// </summary>
     private static readonly TimeSpan MinRetentionForDated = TimeSpan.FromMinutes(10);
 
-    /// <summary>The feature that writes the stream's rules. Commands wait while it is deciding the first ones.</summary>
+    /// <summary>
+    /// The feature that writes the stream's rules into the log: its state machine version and the format of its typed commands. Commands
+    /// wait while a new stream's leader is deciding the first ones.
+    /// </summary>
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
 
     /// <summary>
@@ -36,7 +39,7 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// </summary>
     private readonly LeaderRelease _leader = member.Get<LeaderRelease>();
 
-    /// <summary>The feature that runs migrations, during which all commands wait.</summary>
+    /// <summary>The feature that migrates the members' state to a new version, during which all commands wait.</summary>
     private readonly MigrationRound _migration = member.Get<MigrationRound>();
 
     /// <summary>The feature that provides the replicated time which a leader stamps on commands.</summary>
@@ -55,9 +58,10 @@ internal sealed class CommandAdmission(FeatureContext member)
     public LogRules Rules => member.Rules.AtEnd;
 
     /// <summary>
-    /// The rules for which commands are converted: normally <see cref="Rules"/>. A follower of a current leader that lacks its stream's
-    /// rules, as while a tenant is founded, takes the cluster's. It cannot leave the conversion to its leader, whose build may be too old
-    /// to read the command.
+    /// The rules (format, version and finalized types) that say into which form commands are rewritten, so that every member can read them
+    /// during a deployment: normally <see cref="Rules"/>. A follower that does not have its stream's rules yet, as while a tenant is
+    /// founded, takes the cluster's if its leader runs release 0.3.0 or later. It cannot leave the conversion to that leader, whose build
+    /// may be too old to read the command.
     /// </summary>
     public LogRules RulesForConversion
     {
@@ -73,7 +77,7 @@ internal sealed class CommandAdmission(FeatureContext member)
 
     /// <summary>
     /// Decides what happens to the commands that have arrived while a leader is known: they pass as they are, are converted for an earlier
-    /// build, or wait. Called at the start of each flush, before the methods for single commands.
+    /// build, or wait. Called at the start of each flush (the handling of one batch of proposals), before the methods for single commands.
     /// </summary>
     /// <param name="conditions">The member's current conditions, which the other methods then use.</param>
     /// <param name="heardAt">Returns when a peer was last heard from.</param>
@@ -99,20 +103,21 @@ internal sealed class CommandAdmission(FeatureContext member)
     }
 
     /// <summary>
-    /// On the leader: true if the command needs the replicated time, and has to wait because the leader may not stamp entries yet.
+    /// On the leader: true if the command needs the replicated time, and has to wait because the leader may not stamp entries yet. Stamps
+    /// never fall, so it must first have applied those of earlier leaders.
     /// </summary>
     public bool AwaitsTime(EntryKind kind, ReadOnlySpan<byte> command) =>
         NeedsTime(kind, command) && member.Failure is null && !_time.Prepare();
 
     /// <summary>
-    /// On the leader: true if the command has to wait, until an earlier command that threw is decided, or until the outcome of an earlier
-    /// copy of this failing command is known.
+    /// On the leader: true if the command has to wait, until an earlier command that threw is decided, or, for a command that keeps
+    /// failing, until it is known how an earlier copy has ended, or whether its idempotency key has a result.
     /// </summary>
     public bool AwaitsOutcome(ReadOnlyMemory<byte> proposal) => _judge.HoldsCommands || _repeated.Holds(proposal);
 
     /// <summary>
     /// On the leader: explains why a command that has failed repeatedly is not run again for now; null if it may be appended. An admitted
-    /// copy of such a command counts as its next trial.
+    /// copy of such a command counts as its next trial, unless its idempotency key may already have a result.
     /// </summary>
     public string? WhyNotAgain(ReadOnlyMemory<byte> proposal) => _repeated.Admit(proposal);
 
@@ -188,8 +193,9 @@ internal sealed class CommandAdmission(FeatureContext member)
     }
 
     /// <summary>
-    /// On the leader: true if it can rely on its followers to convert the commands that they forward. A follower that has just joined, or
-    /// waits for a snapshot, may not know the finalized schema. One that has been silent for long forwards nothing, and does not count.
+    /// On the leader: true if it can rely on its followers to rewrite the commands that they forward into the form that the finalized build
+    /// reads. False without a finalized schema, or if a follower may not know it: it has said that it lacks the rules, has just joined, or
+    /// waits for a snapshot. One that has been silent for long forwards nothing, and does not count.
     /// </summary>
     public bool TrustsPeers(Func<NodeId, TimeSpan> heardAt)
     {
@@ -213,8 +219,8 @@ internal sealed class CommandAdmission(FeatureContext member)
         envelope.Kind == EnvelopeKind.Timer || (envelope.Time is not null && envelope.Kind != EnvelopeKind.Idempotent);
 
     /// <summary>
-    /// True on a leader whose commands must wait for the stream's first rules: it is still founding the stream, or an imported state has
-    /// not been raised to its first version.
+    /// True on a leader whose commands must wait for the stream's first rules (the entry with its version and command format): it is still
+    /// deciding them for a new stream, or an imported state has not been raised to its first version.
     /// </summary>
     private bool AwaitsFirstRules(Conditions conditions)
     {
@@ -234,7 +240,8 @@ internal sealed class CommandAdmission(FeatureContext member)
 
     /// <summary>
     /// Decides about typed commands while the log names no typed format, so that a member may run release 0.2.0. They wait while this
-    /// member's snapshot, which may have the rules, is being loaded, or while a follower does not know its leader's release yet.
+    /// member's snapshot, which may have the rules, is being loaded, or while a follower does not know its leader's release yet. Otherwise
+    /// they are converted here, or passed on to a leader that converts them itself.
     /// </summary>
     private Intake DecideWithoutRules(Func<NodeId, TimeSpan> heardAt)
     {
@@ -282,10 +289,15 @@ internal enum Intake
     /// <summary>The commands proceed as they are.</summary>
     Pass,
 
-    /// <summary>The commands stay queued, in order, until the rules are known or a migration has ended.</summary>
+    /// <summary>
+    /// The commands stay queued, in order, until the stream's version and command format are known, or a migration has ended.
+    /// </summary>
     Wait,
 
-    /// <summary>The commands have to be rewritten for <see cref="CommandAdmission.RulesForConversion"/>.</summary>
+    /// <summary>
+    /// The commands have to be rewritten into the form that every member can read, as <see cref="CommandAdmission.RulesForConversion"/>
+    /// says.
+    /// </summary>
     Convert,
 }
 

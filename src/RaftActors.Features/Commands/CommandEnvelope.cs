@@ -11,11 +11,20 @@ namespace RaftActors.Features.Commands;
 /// or a reader's position. Part of typed format 1 (<see cref="LogRules"/>).
 /// </summary>
 /// <remarks>
-/// Two parts, each optional, little-endian. The leader's stamp: 0x11, flags 1, time 8 (UTC, in ticks of 100 ns since the year 1); flag 1
+/// Two parts, each optional, little-endian. The number after the name of a field is its size in bytes.
+/// The leader's stamp: 0x11, flags 1, time 8 (UTC, in ticks of 100 ns since the year 1); flag 1
 /// says that the idempotency keys, and flag 2 that the timers, have reached their limit. Then: <see cref="EnvelopeKind"/> 1, number 8,
 /// length of the key 2, key in UTF-8. Limits and retention are in the entry so that members with different settings apply it alike.
 /// Since 0.4.0 a proposal with an idempotency key may come with a stamp of its client (<see cref="Dated"/>), which the leader replaces.
 /// </remarks>
+/// <param name="Time">The stamp's time in UTC ticks; null without a stamp.</param>
+/// <param name="Flags">The stamp's flags, such as <see cref="KeysFull"/>; 0 without a stamp.</param>
+/// <param name="Kind">What the key is: an idempotency key, a timer's key or a reader's name; <c>None</c> without a key.</param>
+/// <param name="Number">
+/// By kind: the key's retention in ticks, what tells the timer from others with its key, or the reader's position.
+/// </param>
+/// <param name="Key">The idempotency key, the timer's key or the reader's name; empty if there is none.</param>
+/// <param name="Command">The encoded command after the envelope; empty if none follows.</param>
 internal readonly record struct CommandEnvelope(
     long? Time, byte Flags, EnvelopeKind Kind, long Number, string Key, ReadOnlyMemory<byte> Command)
 {
@@ -28,21 +37,28 @@ internal readonly record struct CommandEnvelope(
     public const byte TimersFull = 2;
 
     /// <summary>
-    /// The flag in a stamp which says that the leader's types are not the finalized ones. Releases up to 0.4.0 neither set nor read it.
+    /// The flag in a stamp which says that the leader's types are not the finalized ones, because a new build is being deployed. The
+    /// command's events are then also kept as that build emits them. Releases up to 0.4.0 neither set nor read it.
     /// </summary>
     public const byte Unfinalized = 4;
 
-    /// <summary>The number in a reader's envelope which says that this reader no longer holds the log.</summary>
+    /// <summary>
+    /// The position that is recorded for a named reader of the log to release it: members then no longer keep entries for that reader.
+    /// </summary>
     public const long Released = -1;
 
     /// <summary>The longest idempotency key, timer key or reader's name, in UTF-8 bytes.</summary>
     public const int MaxKeyBytes = 256;
 
-    /// <summary>The bytes of a stamp: 1 for its kind, 1 for the flags, and 8 for the time.</summary>
+    /// <summary>
+    /// The bytes of a stamp, which a leader puts in front of a command to give it the replicated time: 1 for its kind, 1 for the flags, and
+    /// 8 for the time.
+    /// </summary>
     public const int StampSize = 10;
 
     /// <summary>
-    /// The first byte of a stamp. The values of <see cref="EnvelopeKind"/> follow it, so one range identifies any envelope.
+    /// The first byte of a stamp, the prefix that gives a command its time. The values of <see cref="EnvelopeKind"/> follow it, so one
+    /// range identifies any envelope.
     /// </summary>
     private const byte StampKind = 0x11;
 
@@ -83,15 +99,15 @@ internal readonly record struct CommandEnvelope(
     public static byte[] Dated(ReadOnlySpan<byte> keyed, DateTimeOffset date) => Stamp(keyed, date.UtcTicks, 0, TimeSpan.Zero);
 
     /// <summary>
-    /// Returns the bytes without the stamp at their start, which in a proposal is the client's date. Bytes without a stamp are returned
-    /// unchanged.
+    /// Returns the bytes without the stamp (the prefix with a time) at their start. In a proposal, that is the date of the client's first
+    /// attempt. Bytes without a stamp are returned unchanged.
     /// </summary>
     public static ReadOnlySpan<byte> Undated(ReadOnlySpan<byte> proposal) =>
         proposal is [StampKind, ..] && proposal.Length > StampSize ? proposal[StampSize..] : proposal;
 
     /// <summary>
-    /// Returns a copy of an entry without what the leader has added: the stamp, and the key's retention. These are the bytes that were
-    /// proposed, apart from a client's date.
+    /// Returns a copy of an entry without what the leader has added: the stamp with the time, and the idempotency key's retention. These
+    /// are the bytes that were proposed, apart from a client's date.
     /// </summary>
     public static byte[] WithoutStamp(ReadOnlySpan<byte> entry)
     {
@@ -105,8 +121,8 @@ internal readonly record struct CommandEnvelope(
     }
 
     /// <summary>
-    /// Explains why a key cannot be stored exactly, as the end of a sentence about it: it is empty, too long or not valid Unicode. Null if
-    /// it is valid.
+    /// Explains why an idempotency key, a timer's key or a reader's name cannot be stored exactly, as the end of a sentence about it: it is
+    /// empty, too long or not valid Unicode. Null if it is valid.
     /// </summary>
     public static string? WhyInvalid(string? key)
     {

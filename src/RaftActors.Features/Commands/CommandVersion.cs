@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace RaftActors.Features.Commands;
 
 /// <summary>
-/// The envelope of a command with a <c>RequiresVersionAttribute</c>: 0x10, version 4 (little-endian), the encoded command. A leader
-/// that does not know the command's type can still refuse it.
+/// The envelope of a command with a <c>RequiresVersionAttribute</c>: the byte 0x10, the required version in 4 bytes (little-endian), and
+/// the encoded command. A leader that does not know the command's type can still refuse it.
 /// </summary>
 internal static class CommandVersion
 {

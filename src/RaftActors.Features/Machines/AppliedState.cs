@@ -60,8 +60,8 @@ internal sealed class AppliedState : EffectQueue
         where T : MachinePart => _parts.OfType<T>().Single();
 
     /// <summary>
-    /// Returns the last index of the range that may be applied in one call: the first at which a feature part has to see the state, or the
-    /// range's end if there is none.
+    /// Returns the last index of the range that may be applied in one call: the first at which a feature part has to see the state, as to
+    /// compare it with that of other members, or the range's end if there is none.
     /// </summary>
     public LogIndex PauseWithin(LogIndex from, LogIndex to)
     {
@@ -87,15 +87,21 @@ internal sealed class AppliedState : EffectQueue
         }
     }
 
-    /// <summary>Tells each feature part that this member has become disputed in the comparison of state hashes, or no longer is.</summary>
+    /// <summary>
+    /// Tells each feature part that this member has become disputed, or no longer is: state hashes differ, and the comparison cannot tell
+    /// which state is right.
+    /// </summary>
     public void OnDisputeChanged(bool isDisputed) => Array.ForEach(_parts, part => part.OnDisputeChanged(isDisputed));
 
-    /// <summary>Posts the changes of the tables to the node's actor. Call it before the node learns that the entries are applied.</summary>
+    /// <summary>
+    /// Posts the changes of the replicated tables, such as timers and readers' positions, to the node's actor. Call it before the node
+    /// learns that the entries are applied.
+    /// </summary>
     public void Publish() => Tables?.Publish(this, Options);
 
     /// <summary>
-    /// Posts the changes of the tables only if a client's next request may depend on one, so that the node has to know it before clients
-    /// learn that the entries are applied.
+    /// Posts the changes of the replicated tables to the node's actor, but only if a client's next request may depend on one, as on a
+    /// reader's new position. The node has to know such a change before clients learn that the entries are applied.
     /// </summary>
     public void PublishUrgent()
     {

@@ -36,7 +36,10 @@ internal sealed class BatchBuffer
     /// </summary>
     private int _filled;
 
-    /// <summary>The CRC state after the active segment's salt, from which the checksum of each record starts.</summary>
+    /// <summary>
+    /// The CRC state after the active segment's salt, from which the checksum of each record starts. The salt is random, so that records
+    /// from an earlier use of the file are invalid.
+    /// </summary>
     private uint _saltState;
 
     /// <summary>
@@ -129,7 +132,10 @@ internal sealed class BatchBuffer
         ClearNameCaches();
     }
 
-    /// <summary>Copies the large payloads, so that the buffer stays valid after their owners have been answered.</summary>
+    /// <summary>
+    /// Copies the large payloads, which the buffer otherwise only refers to. It is called when a write is postponed for lack of a resource:
+    /// the owners are then answered, and may reuse their memory before the write is repeated.
+    /// </summary>
     public void CopyPayloads()
     {
         for (int i = 0; i < _largePayloads.Count; i++)
@@ -237,7 +243,8 @@ internal sealed class BatchBuffer
     }
 
     /// <summary>
-    /// Adds a mark, a record with only the time. Its presence proves to recovery that the writes before it were complete.
+    /// Adds a mark, a record with only the time. Its presence proves to recovery that the writes before it were complete. Recovery then
+    /// reports damage to them, instead of cutting them off as a torn write.
     /// </summary>
     public void AddMark(RecordFlags flags)
     {

@@ -20,13 +20,15 @@ namespace RaftActors.Journal.Wal;
 internal sealed class GroupCommit(IActorRef journal, EventEncoder encoder, int maxBytes, Action<IReadOnlyList<Request>> submit)
 {
     /// <summary>
-    /// The rounds that were submitted to the log, and have neither ended nor timed out. A group has several only if the disk is slow.
+    /// The rounds (sets of writes that share a sync) that were submitted to the log, and have neither ended nor timed out. A group has
+    /// several only if the disk is slow.
     /// </summary>
     private readonly List<Round> _openRounds = [];
 
     /// <summary>
-    /// Takes the group's waiting writes, up to about one batch, serializes them, and submits them to the log as one round. A write that
-    /// cannot be serialized is rejected. If no write is left, the group is released, and comes back as a message when it has one.
+    /// Takes the waiting writes of the node's streams (the group), up to about one batch, serializes them, and submits them to the log as
+    /// one round, which shares a sync. A write that cannot be serialized is rejected. If there is no write to submit, the group is
+    /// released, and comes back as a message when it has one.
     /// </summary>
     public void Begin(IWriteGroup group)
     {
@@ -60,8 +62,8 @@ internal sealed class GroupCommit(IActorRef journal, EventEncoder encoder, int m
     }
 
     /// <summary>
-    /// Handles a round whose writes the log has all answered: tells each stream its outcome, and begins the group's next round unless
-    /// another one is still open.
+    /// Handles a round (a set of writes that were submitted together) whose writes the log has all answered: tells each stream its outcome,
+    /// and begins the group's next round unless another one is still open.
     /// </summary>
     public void End(Round round)
     {
@@ -74,8 +76,9 @@ internal sealed class GroupCommit(IActorRef journal, EventEncoder encoder, int m
     }
 
     /// <summary>
-    /// Fails the writes of the rounds that are older than <paramref name="timeout"/>; a later outcome of those is ignored. Beside a slow
-    /// round it begins another, so that the timeout of the writes that wait behind it starts to run.
+    /// Fails the writes of the rounds (sets of writes that were submitted together) that are older than <paramref name="timeout"/>; a later
+    /// outcome of those is ignored. Beside a slow round it begins another, so that the timeout of the writes that wait behind it starts to
+    /// run.
     /// </summary>
     public void FailOverdue(TimeSpan timeout, string directory)
     {
@@ -95,7 +98,10 @@ internal sealed class GroupCommit(IActorRef journal, EventEncoder encoder, int m
         }
     }
 
-    /// <summary>Returns whether a round of this group is still waiting for the log.</summary>
+    /// <summary>
+    /// Returns whether a round (a set of writes submitted together) of this group of streams is still waiting for the log. Further writes
+    /// wait meanwhile, and then share one sync.
+    /// </summary>
     private bool HasOpenRound(IWriteGroup group)
     {
         foreach (Round round in _openRounds)

@@ -7,9 +7,14 @@ namespace RaftActors.Journal.Wal;
 internal sealed class JournalWrite(EncodedWrite write, WriteAnswers answers, WriteAnswers.PendingWrite pending)
     : AppendRequest(write.PersistenceId, write.Events)
 {
-    /// <summary>Has the persistent actor told, in its turn, that its events are durable, except for the rejected ones.</summary>
+    /// <summary>
+    /// Tells the persistent actor that its events are durable, except for the rejected ones. The answer waits for those to earlier
+    /// requests, as Akka.Persistence demands.
+    /// </summary>
     public override void Complete() => answers.Succeed(pending, write.Rejections);
 
-    /// <summary>Has the persistent actor told, in its turn, that its write has failed.</summary>
+    /// <summary>
+    /// Tells the persistent actor that its write has failed. The answer waits for those to earlier requests, as Akka.Persistence demands.
+    /// </summary>
     public override void Fail(Exception cause) => answers.Fail(pending, cause);
 }

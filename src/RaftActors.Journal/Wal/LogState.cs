@@ -15,14 +15,14 @@ internal sealed class StreamState(string persistenceId)
     public long DeletedTo { get; set; }
 
     /// <summary>
-    /// The number of the segment with the latest record of <see cref="Highest"/>; 0 if there is none. Before that segment is dropped, the
-    /// value is written again.
+    /// The number of the segment file with the latest record of <see cref="Highest"/>, this id's highest sequence number; 0 if there is
+    /// none. Before that segment is dropped, the value is written again so that it survives, unless the id may be forgotten.
     /// </summary>
     public ulong HighestSegment { get; set; }
 
     /// <summary>
-    /// The number of the segment with the latest record of <see cref="DeletedTo"/>; 0 if there is none. Before that segment is dropped, the
-    /// value is written again.
+    /// The number of the segment file with the latest record of <see cref="DeletedTo"/>, up to which this id's events are deleted; 0 if
+    /// there is none. Before that segment is dropped, the value is written again so that it survives, unless the id may be forgotten.
     /// </summary>
     public ulong DeletedSegment { get; set; }
 
@@ -96,8 +96,8 @@ internal sealed class LogState
     public Dictionary<ulong, Segment> Segments { get; } = [];
 
     /// <summary>
-    /// The number of the last segment that the log has durably declared dead; 0 if there is none. Segments up to it may be missing without
-    /// that being damage.
+    /// The number of the last segment that the log has durably declared dead, that is without a live event; 0 if there is none. Segments up
+    /// to it may be missing without that being damage.
     /// </summary>
     public ulong TrimmedTo { get; set; }
 
@@ -117,8 +117,9 @@ internal sealed class LogState
     }
 
     /// <summary>
-    /// Forgets the members' logs that are completely deleted, so that their sequence numbers start again. Call it only when the removal of
-    /// the dropped segments is durable: the next start would apply a deletion that it finds there to the new events.
+    /// Forgets the persistence ids of Raft members whose events are all deleted and whose deletion is in a dropped segment, so that their
+    /// sequence numbers start again. Call it only when the removal of the dropped segments is durable: the next start would apply a
+    /// deletion that it finds there to the new events.
     /// </summary>
     public void ForgetErased()
     {
@@ -133,7 +134,7 @@ internal sealed class LogState
 
     /// <summary>
     /// Returns the highest segment number up to which all segments have no live event, not counting the active one. That is one less than
-    /// <see cref="OldestSegment"/> if the oldest segment is still needed.
+    /// <see cref="OldestSegment"/> if the oldest segment is still needed. The segments up to the result can be dropped.
     /// </summary>
     public ulong LastDeadBefore(Segment active)
     {

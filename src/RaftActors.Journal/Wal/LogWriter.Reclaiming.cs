@@ -43,7 +43,8 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>
-    /// Takes one step of reclaiming disk space after a batch of requests, and schedules another if a purge is making progress.
+    /// Takes one step of reclaiming disk space after a batch of requests, and schedules another if a purge (a request to erase deleted
+    /// events from the disk) is making progress. Otherwise a waiting purge is answered.
     /// </summary>
     private void Reclaim()
     {
@@ -58,7 +59,8 @@ internal sealed partial class LogWriter
 
     /// <summary>
     /// Drops the oldest segments that hold no live event. If the oldest one still has some, they are first copied to the end of the log,
-    /// but only during a purge or when enough of the log is garbage.
+    /// but only during a purge (a request to erase deleted events) or when enough of the log is garbage. Does nothing unless reclaiming is
+    /// due, or while the log refuses writes.
     /// </summary>
     private void ReclaimNext()
     {
@@ -207,7 +209,7 @@ internal sealed partial class LogWriter
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The log says that the segments are lastDead; the next deletion that finds one tries again, and so does the next start.
+            // The log says that the segments are dead; the next deletion that finds one tries again, and so does the next start.
             _report(LogLine.SegmentNotDropped(_settings.Directory, e.Message));
         }
     }
