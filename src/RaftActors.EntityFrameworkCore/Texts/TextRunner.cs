@@ -22,7 +22,8 @@ internal sealed class TextRunner(ReplicatedConnection connection)
     private TransactionControl Transactions => connection.Transactions;
 
     /// <summary>
-    /// Parses a command's text, runs it, and returns its reader. Plain SQL streams its rows; any other text runs to its end first.
+    /// Parses a command's text, runs it, and returns its reader. Plain SQL goes straight to the connection, where a query can stream its
+    /// rows; any other text runs to its end first.
     /// </summary>
     public ValueTask<ReplicatedReader> RunAsync(string sql, StateParameters parameters, CallContext call)
     {

@@ -10,9 +10,6 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// <param name="Sets">One result set for each statement that has columns.</param>
 internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
 {
-    /// <summary>The result of a text that has neither result sets nor a statement that changes rows.</summary>
-    public static StepResult None { get; } = new(-1, []);
-
     /// <summary>The result of a statement that is no query and changes no rows.</summary>
     public static StepResult Unchanged { get; } = new(0, []);
 

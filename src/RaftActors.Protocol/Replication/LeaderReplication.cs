@@ -454,7 +454,8 @@ internal sealed class LeaderReplication
             id == leader.Self ? long.MaxValue : (long)(leader.leadership.Find(id)?.AnsweredToken ?? 0));
 
     /// <summary>
-    /// Stops replicating to a peer that has lost its journal. It gets only heartbeats until it is removed and added again.
+    /// Stops replicating to a peer that has lost its journal. It gets only heartbeats until it returns with its recorded disk, is healed
+    /// (<c>DiskHealing</c>), or is removed and added again.
     /// </summary>
     public void StopReplicating(PeerProgress peer)
     {

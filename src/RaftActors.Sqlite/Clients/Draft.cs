@@ -188,8 +188,8 @@ internal sealed class Draft : WriteSession
     }
 
     /// <summary>
-    /// Gives the draft the state of the client's connection: its functions, its options, and the temporary objects that this text needs.
-    /// Call it before each text.
+    /// Gives this draft (the private copy of the database on which a transaction runs) the state of that transaction's connection: its
+    /// functions, its options, and the temporary objects that this SQL text needs. Call it before each text.
     /// </summary>
     /// <exception cref="SqliteException">The schema uses the name of one of the client's functions.</exception>
     public void Adopt(ClientState client, string sql)

@@ -181,8 +181,8 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
     }
 
     /// <summary>
-    /// Records that the state machine is in a call of this kind until the result is disposed, so that a hang is reported under that kind.
-    /// The rest of the mailbox's message then counts as a callback.
+    /// Records that the state machine is in a call of this kind, so that a hang is reported under it. Disposing the result sets the kind to
+    /// <see cref="MachineCallKind.Callback"/> for the rest of the current message.
     /// </summary>
     public Scope During(MachineCallKind kind, CommittedEntries? entries = null)
     {

@@ -46,7 +46,7 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     /// </summary>
     private const int MaxBatchBytes = (1 << 30) + (1 << 24);
 
-    /// <summary>Created by the extension, or by Akka when bound in HOCON.</summary>
+    /// <summary>Called by Akka, which creates the serializer from its binding in serializers.conf.</summary>
     /// <param name="system">The actor system.</param>
     public JournalSerializer(ExtendedActorSystem system)
         : base(system)
@@ -111,8 +111,8 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     };
 
     /// <summary>
-    /// Returns whether a term and vote can be stored in the short format T1. That has no fields for the generation, which changes with a
-    /// forced recovery, or for the commit index, which is stored only after such a recovery or a disputed entry.
+    /// Returns whether a term and vote fit the short format T1. That has no fields for the generation, which changes with a forced
+    /// recovery, or for the commit index, which is stored only after a restore from a backup or a disputed entry.
     /// </summary>
     private static bool FitsShortFormat(TermState state) => state.Generation == Generation.First && state.Committed == LogIndex.Zero;
 

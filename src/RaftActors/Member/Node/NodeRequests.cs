@@ -186,7 +186,8 @@ internal sealed class NodeRequests(
     }
 
     /// <summary>
-    /// Informs the open requests that this member no longer leads. The outcome of its uncommitted proposals is unknown from now on.
+    /// Informs the open requests that this member no longer leads. Uncommitted proposals that it can recognize in its log wait as forwarded
+    /// ones until the log decides their outcome; the others are answered "outcome unknown".
     /// </summary>
     public void OnLeadershipLost(string reason)
     {

@@ -22,8 +22,9 @@ internal sealed class ProposalForwarder(
     StreamLink link, NodeId peer, PeersProposals proposals, IActorRef self, IActorRef node, Action<PeerFrame, FrameLane, Action?> send)
 {
     /// <summary>
-    /// How long a peer's proposal may stay open beyond its deadline, while fragments are transferred or a command is undone. The peer sends
-    /// only the timeout of this attempt, which it may extend, and not that of its caller.
+    /// How far the deadline of a peer's forwarded proposal may be extended while pieces of a large message are in transit, or while this
+    /// member rebuilds its state to undo another client's failed command. It is fixed, because the peer sends only this attempt's timeout,
+    /// not its caller's.
     /// </summary>
     private static readonly TimeSpan LongestTransfer = TimeSpan.FromMinutes(1);
 
@@ -195,7 +196,9 @@ internal sealed class ProposalForwarder(
         _ => ReceiveProposals(header, body, now),
     };
 
-    /// <summary>Sends a frame in the lane for forwarding, in which proposals, answers and inquiries keep their order.</summary>
+    /// <summary>
+    /// Sends a frame in the lane for forwarding, whose frames keep their order. Only large answers go another way (<c>SendLarge</c>).
+    /// </summary>
     private void Send(PeerFrame frame) => send(frame, FrameLane.Forward, null);
 
     /// <summary>
