@@ -6,6 +6,25 @@ namespace RaftActors.Journal;
 /// <summary>Values of a plugin's section.</summary>
 internal static class ConfiguredValue
 {
+    /// <summary>Keys without a default that Akka.Persistence, Akka.Hosting or the runtime may put into any plugin's section.</summary>
+    private static readonly string[] CommonKeys = ["event-adapters", "event-adapter-bindings", "auto-initialize", "replay-batch-size"];
+
+    /// <summary>
+    /// A warning for each key of the section that nobody reads. A misspelt <c>directory</c> would otherwise put the data elsewhere
+    /// unnoticed. Such a key is not refused, because released versions start with it.
+    /// </summary>
+    /// <param name="config">The plugin's section.</param>
+    /// <param name="plugin">The path of the plugin's defaults.</param>
+    /// <param name="common">Akka's defaults for all plugins of this kind.</param>
+    public static IEnumerable<LogLine> WarningsOfUnknownKeys(this Config config, string plugin, Config? common)
+    {
+        string[] own = [.. KeysOf(RaftJournal.DefaultConfig().GetConfig(plugin))];
+        return KeysOf(config).Except([.. own, .. KeysOf(common), .. CommonKeys])
+            .Select(key => LogLine.UnknownSetting(plugin, key, string.Join(", ", own)));
+
+        static IEnumerable<string> KeysOf(Config? section) => section?.AsEnumerable().Select(static setting => setting.Key) ?? [];
+    }
+
     /// <exception cref="ConfigurationException">The setting <c>directory</c> names none.</exception>
     public static string ReadDirectory(this Config config)
     {

@@ -35,6 +35,12 @@ public sealed class FileSnapshotStore : SnapshotStore
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public FileSnapshotStore(Config snapshotConfig)
     {
+        Config common = _system.Settings.Config.GetConfig("akka.persistence.snapshot-store-plugin-fallback");
+        foreach (LogLine warning in snapshotConfig.WarningsOfUnknownKeys(RaftJournal.SnapshotStorePluginId, common))
+        {
+            warning.WriteTo(_log);
+        }
+
         _settings = FileSnapshotSettings.From(snapshotConfig.WithFallback(RaftJournal.DefaultConfig().GetConfig(RaftJournal.SnapshotStorePluginId)));
         _directory = new SnapshotDirectory(FileSystem.Instance, _settings.Directory, _settings.Fsync);
     }

@@ -63,6 +63,9 @@ internal sealed record LogLine(int Id, LogLevel Level, string Template, params o
     public static LogLine WaitsForFile(string directory, string reason) => new(
         113, LogLevel.WarningLevel, "The journal in {Directory} opens when another program has closed a file: {Reason}", directory, reason);
 
+    public static LogLine UnknownSetting(string plugin, string key, string allowed) => new(
+        114, LogLevel.WarningLevel, "{Plugin} has no setting '{Key}', and ignores it. Its settings are: {Allowed}.", plugin, key, allowed);
+
     public void WriteTo(ILoggingAdapter log) => log.Event(Id).Log(Level, Cause, Template, Values);
 
     public override string ToString() =>

@@ -107,6 +107,12 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     public WalJournal(Config journalConfig)
     {
         Config config = journalConfig.WithFallback(RaftJournal.DefaultConfig().GetConfig(RaftJournal.JournalPluginId));
+        Config common = _system.Settings.Config.GetConfig("akka.persistence.journal-plugin-fallback");
+        foreach (LogLine warning in config.WarningsOfUnknownKeys(RaftJournal.JournalPluginId, common))
+        {
+            warning.WriteTo(_log);
+        }
+
         _settings = WalSettings.From(config);
         _callTimeout = config.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromMinutes(1));
         _publishesCommands = Persistence.Instance.Apply(_system).Settings.Internal.PublishPluginCommands;

@@ -260,7 +260,9 @@ public sealed class RaftSettings
 
             if (streams.Any(s => s.Id.Value == id))
             {
-                throw new RaftConfigurationException($"{path}.id", idText, "another stream has the same id");
+                throw stream.HasPath("id")
+                    ? new RaftConfigurationException($"{path}.id", idText, "another stream has the same id")
+                    : new RaftConfigurationException($"{path}.name", name, "another stream has this name, or the id that follows from it");
             }
 
             string? machine = stream.HasPath("state-machine") ? stream.GetString("state-machine") : null;

@@ -9,7 +9,7 @@ internal static class SettingsKeys
     // Sections whose keys are the user's or Akka's, not ours.
     private static readonly HashSet<string> OpenSections = ["raft-actors.nodes", "raft-actors.dispatchers", "raft-actors.mailboxes"];
 
-    // Sections of packages that stand beside this one; they check their own keys.
+    // Sections of packages that stand beside this one; they warn of unknown keys, or refuse them.
     private static readonly HashSet<string> ForeignSections = ["raft-actors.journal.wal", "raft-actors.snapshot-store", "raft-actors.transport"];
 
     private static readonly string[] StreamKeys = ["id", "name", "state-machine", "settings", "join", "quorum", "members"];

@@ -72,6 +72,19 @@ public sealed partial class TutorialSpec
     }
 
     [Theory]
+    [InlineData("Counters")]
+    [InlineData("Counters.Tests")]
+    public void Page_on_the_runtime_must_add_the_packages_that_its_example_references(string project)
+    {
+        string command = $"dotnet add {project} package ";
+        IEnumerable<string> added = Blocks("sh", CountersPage).First().Split('\n')
+            .Where(line => line.StartsWith(command, StringComparison.Ordinal)).Select(line => line[command.Length..]);
+        string references = Manual.Text(Path.Combine(CountersExample, project, $"{project}.csproj"));
+
+        Assert.Equal(OurPackage().Matches(references).Select(package => package.Value).Order(), added.Order());
+    }
+
+    [Theory]
     [InlineData("EfCore/DatabaseTutorial/Storefront.Tests", "Storefront.Tests.dll")]
     [InlineData("PersistentActors/PersistenceTutorial/Wallets.Tests", "Wallets.Tests.dll")]
     [InlineData("Runtime/RuntimeTutorial/Counters.Tests", "Counters.Tests.dll")]
@@ -229,6 +242,9 @@ public sealed partial class TutorialSpec
         ProcessResult result = (await command.RunAsync()).MustBe(0);
         return result.Errors + result.Output;
     }
+
+    [GeneratedRegex(@"(?<=/src/)[\w.]+")]
+    private static partial Regex OurPackage();
 
     [GeneratedRegex(@"^Version\d/")]
     private static partial Regex VersionFolder();

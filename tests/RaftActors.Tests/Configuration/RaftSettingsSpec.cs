@@ -78,6 +78,7 @@ public sealed class RaftSettingsSpec
     [InlineData("raft-actors.streams = [ { state-machine = y } ]", "raft-actors.streams[0].id")]
     [InlineData("raft-actors.streams = [ { id = 1 } ]", "raft-actors.streams[0].state-machine")]
     [InlineData("raft-actors.streams = [ { id = 1, state-machine = x }, { id = 1, state-machine = x } ]", "raft-actors.streams[1].id")]
+    [InlineData("raft-actors.streams = [ { name = a, state-machine = x }, { name = a } ]", "raft-actors.streams[1].name")]
     [InlineData("raft-actors.streams = [ { id = 1, state-machine = x } ]", "raft-actors.node-id")]
     [InlineData("raft-actors { node-id = 3, nodes = { 1 = \"a:1\" }, streams = [ { id = 1, state-machine = x } ] }", "raft-actors.node-id")]
     [InlineData("raft-actors { node-id = 1, nodes = { 1 = \"a:1\" }, streams = [ { id = 1, state-machine = x, quorum = 5 } ] }", "raft-actors.streams[0].quorum")]
