@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Akka.Event;
 using RaftActors.Disk;
 
 namespace RaftActors.Journal;
@@ -10,17 +11,20 @@ internal static class ConfiguredValue
     private static readonly string[] CommonKeys = ["event-adapters", "event-adapter-bindings", "auto-initialize", "replay-batch-size"];
 
     /// <summary>
-    /// A warning for each key of the section that nobody reads. A misspelt <c>directory</c> would otherwise put the data elsewhere
+    /// Warns of each key of the section that nobody reads. A misspelt <c>directory</c> would otherwise put the data elsewhere
     /// unnoticed. Such a key is not refused, because released versions start with it.
     /// </summary>
     /// <param name="config">The plugin's section.</param>
     /// <param name="plugin">The path of the plugin's defaults.</param>
     /// <param name="common">Akka's defaults for all plugins of this kind.</param>
-    public static IEnumerable<LogLine> WarningsOfUnknownKeys(this Config config, string plugin, Config? common)
+    /// <param name="log">The plugin's log.</param>
+    public static void WarnOfUnknownKeys(this Config config, string plugin, Config? common, ILoggingAdapter log)
     {
         string[] own = [.. KeysOf(RaftJournal.DefaultConfig().GetConfig(plugin))];
-        return KeysOf(config).Except([.. own, .. KeysOf(common), .. CommonKeys])
-            .Select(key => LogLine.UnknownSetting(plugin, key, string.Join(", ", own)));
+        foreach (string key in KeysOf(config).Except([.. own, .. KeysOf(common), .. CommonKeys]))
+        {
+            LogLine.UnknownSetting(plugin, key, string.Join(", ", own)).WriteTo(log);
+        }
 
         static IEnumerable<string> KeysOf(Config? section) => section?.AsEnumerable().Select(static setting => setting.Key) ?? [];
     }

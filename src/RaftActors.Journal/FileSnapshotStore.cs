@@ -36,11 +36,7 @@ public sealed class FileSnapshotStore : SnapshotStore
     public FileSnapshotStore(Config snapshotConfig)
     {
         Config common = _system.Settings.Config.GetConfig("akka.persistence.snapshot-store-plugin-fallback");
-        foreach (LogLine warning in snapshotConfig.WarningsOfUnknownKeys(RaftJournal.SnapshotStorePluginId, common))
-        {
-            warning.WriteTo(_log);
-        }
-
+        snapshotConfig.WarnOfUnknownKeys(RaftJournal.SnapshotStorePluginId, common, _log);
         _settings = FileSnapshotSettings.From(snapshotConfig.WithFallback(RaftJournal.DefaultConfig().GetConfig(RaftJournal.SnapshotStorePluginId)));
         _directory = new SnapshotDirectory(FileSystem.Instance, _settings.Directory, _settings.Fsync);
     }

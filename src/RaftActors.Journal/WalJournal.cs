@@ -108,11 +108,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     {
         Config config = journalConfig.WithFallback(RaftJournal.DefaultConfig().GetConfig(RaftJournal.JournalPluginId));
         Config common = _system.Settings.Config.GetConfig("akka.persistence.journal-plugin-fallback");
-        foreach (LogLine warning in config.WarningsOfUnknownKeys(RaftJournal.JournalPluginId, common))
-        {
-            warning.WriteTo(_log);
-        }
-
+        config.WarnOfUnknownKeys(RaftJournal.JournalPluginId, common, _log);
         _settings = WalSettings.From(config);
         _callTimeout = config.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromMinutes(1));
         _publishesCommands = Persistence.Instance.Apply(_system).Settings.Internal.PublishPluginCommands;

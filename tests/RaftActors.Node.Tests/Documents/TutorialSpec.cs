@@ -47,23 +47,13 @@ public sealed partial class TutorialSpec
     [Fact]
     public void Page_on_persistent_actors_must_print_every_file_of_its_example_and_nothing_else()
     {
-        IEnumerable<string> expected =
-            from project in Directory.GetDirectories(WalletsExample)
-            from file in Directory.GetFiles(project, "*.cs").Concat(Directory.GetFiles(project, "*.json"))
-            select $"// {Path.GetRelativePath(WalletsExample, file).Replace('\\', '/')}\n{Manual.Text(file)}";
-
-        Assert.Equal(expected.Order(), Blocks("csharp", WalletsPage).Concat(Blocks("json", WalletsPage)).Order());
+        Assert.Equal(PrintedFiles(WalletsExample), Blocks("csharp", WalletsPage).Concat(Blocks("json", WalletsPage)).Order());
     }
 
     [Fact]
     public void Page_on_the_runtime_must_print_every_file_of_its_example_and_nothing_else()
     {
-        IEnumerable<string> programs =
-            from project in Directory.GetDirectories(CountersExample)
-            from file in Directory.GetFiles(project, "*.cs")
-            select $"// {Path.GetRelativePath(CountersExample, file).Replace('\\', '/')}\n{Manual.Text(file)}";
-
-        Assert.Equal(programs.Order(), Blocks("csharp", CountersPage).Order());
+        Assert.Equal(PrintedFiles(CountersExample), Blocks("csharp", CountersPage).Order());
         Assert.Equal([$"# cluster.conf\n{Config("cluster")}", $"# node1.conf\n{Config("node1")}"], Blocks("hocon", CountersPage));
         Assert.Equal(Config("node1").Replace('1', '2'), Config("node2"));
         Assert.Equal(Config("node1").Replace('1', '3'), Config("node3"));
@@ -170,6 +160,12 @@ public sealed partial class TutorialSpec
 
         Assert.Contains("Node 3 is process", await RunAsync(folder, "bash", "-c", script), StringComparison.Ordinal);
     }
+
+    /// <summary>The sources and settings of an example's projects, sorted, each below a comment with its path.</summary>
+    private static IEnumerable<string> PrintedFiles(string example) =>
+        (from project in Directory.GetDirectories(example)
+         from file in Directory.GetFiles(project, "*.cs").Concat(Directory.GetFiles(project, "*.json"))
+         select $"// {Path.GetRelativePath(example, file).Replace('\\', '/')}\n{Manual.Text(file)}").Order();
 
     private static string CountersProgram() => Path.Combine(CountersExample, "Counters", Output, "Counters.dll");
 
