@@ -12,6 +12,10 @@ namespace RaftActors.Journal.Wal;
 /// <remarks>
 /// The exception is a write that fails for lack of a resource, such as disk space, before its sync. A part of it may be in the file, so it
 /// cannot be taken back. It is postponed instead: its requests fail, and the same bytes are written again before anything else is.
+/// <para>
+/// One long class, because one thread owns the buffer, the active segment and the failure state. Staging, flushing and postponing a write
+/// each change all of them, in an order on which durability depends.
+/// </para>
 /// </remarks>
 internal sealed partial class LogWriter
 {

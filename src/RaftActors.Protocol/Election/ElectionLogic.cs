@@ -6,6 +6,10 @@ namespace RaftActors.Protocol;
 /// Leader election (Raft paper section 5.2) with pre-votes (thesis section 9.6): decides when this member campaigns, counts its votes, and
 /// answers other candidates. The runtime repeats unanswered vote requests, see <see cref="Effect.BeginVoteRound"/>.
 /// </summary>
+/// <remarks>
+/// One long class, because a member's answers to candidates and its own campaigns affect each other: it yields to a better candidate, and
+/// may campaign in place of an outdated one.
+/// </remarks>
 internal sealed class ElectionLogic
 {
     /// <summary>The most election timeouts that a voter lets pass so that voters with a higher priority can campaign first.</summary>

@@ -7,7 +7,13 @@ using static RaftActors.Sqlite.Native.Sqlite3;
 namespace RaftActors.Sqlite.Sql;
 
 /// <summary>Runs the application's SQL on the store's connection. Each statement and each command is atomic.</summary>
-/// <remarks>Short queries use it too, and so share the page cache; a second connection would lose its cache at every batch.</remarks>
+/// <remarks>
+/// Short queries use it too, and so share the page cache; a second connection would lose its cache at every batch.
+/// <para>
+/// One long class, because commands, nested savepoints and statements nest in one transaction. Each level's rollback must restore the same
+/// digest, redo log and flags.
+/// </para>
+/// </remarks>
 internal class WriteSession(
     Database db, Lock gate, ContentDigest digest, IRedoLog redo, long maxSteps, FailureLatch failure, CancellationToken closing)
     : Session(db, gate, maxSteps, failure, closing)

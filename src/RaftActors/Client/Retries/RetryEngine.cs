@@ -8,7 +8,13 @@ namespace RaftActors.Internal.Client.Retries;
 /// Decides when, where and under which serial a call is sent, and what its caller is told. It has no actors, clock or IO: its owner passes
 /// the time in, and takes <see cref="Attempts"/> and <see cref="Outcomes"/> out after each input.
 /// </summary>
-/// <remarks>The one rule, in <see cref="Fail"/>: a write is "not applied" only if none of its attempts can have reached a log.</remarks>
+/// <remarks>
+/// The one rule, in <see cref="Fail"/>: a write is "not applied" only if none of its attempts can have reached a log.
+/// <para>
+/// One long class, because answers, timeouts and changes of members all act on the same open calls, and every way to end a call must keep
+/// that rule about "not applied".
+/// </para>
+/// </remarks>
 /// <param name="policy">The settings.</param>
 /// <param name="members">Null pins the engine to the local member, which forwards to the leader.</param>
 internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)

@@ -27,6 +27,9 @@ namespace RaftActors.Internal.Members.Node;
 /// <remarks>
 /// State beside the core is kept in plain classes, one for each concern, which run only inside this actor. If the actor crashes, the
 /// stream's actor starts a new one, which rebuilds the core from the journal. Waiting clients are told that the outcome is unknown.
+/// <para>
+/// The file is long because it routes every message and effect of a member. The work itself is done in the parts that it calls.
+/// </para>
 /// </remarks>
 [LogCategory("RaftActors.Node")]
 internal sealed class NodeActor : UntypedActor, IWithTimers, INode

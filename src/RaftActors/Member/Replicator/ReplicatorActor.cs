@@ -22,6 +22,10 @@ namespace RaftActors.Internal.Members.Replicator;
 /// peer's frames. Its state may be lost in a restart, because the protocol sends again. During steady replication, its
 /// <see cref="PeerChannel"/> bypasses it.
 /// </summary>
+/// <remarks>
+/// One long class, because what it receives decides how it sends: the peer's abilities, the acknowledgements of fragments, and whether it
+/// may be bypassed.
+/// </remarks>
 [LogCategory("RaftActors.Peers")]
 internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 {

@@ -15,6 +15,10 @@ namespace RaftActors.Internal.Network.Adapter;
 /// frames directly, and closes connections that Akka.Remote would keep although they no longer work. Akka.Remote's threads write to it, and
 /// the transport's thread notifies it of what arrives.
 /// </summary>
+/// <remarks>
+/// One long class, because the handshake, the quarantine and the delivery of messages are stages of one connection, and any of them may
+/// close it.
+/// </remarks>
 internal sealed class Association : AssociationHandle, IHandleEventListener
 {
     /// <summary>

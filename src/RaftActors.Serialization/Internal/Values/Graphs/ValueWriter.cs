@@ -11,6 +11,10 @@ namespace RaftActors.Internal.Values.Graphs;
 /// Serializes one object graph at a time in the <see cref="ValueFormat"/>. It tracks the limits, the shared references and the first
 /// failure, while each type's <see cref="Shape"/> writes the content. Each thread reuses one instance.
 /// </summary>
+/// <remarks>
+/// One long class, because every pass over a graph shares one buffer, one table of references and one count of depth. What differs by type
+/// is in the shapes.
+/// </remarks>
 internal sealed class ValueWriter : IDisposable
 {
     /// <summary>How deeply values may be nested. The limit keeps writing and reading from overflowing the stack.</summary>
