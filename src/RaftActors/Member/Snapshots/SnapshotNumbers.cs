@@ -14,6 +14,9 @@ internal readonly struct SnapshotNumbers(string persistenceId)
     /// <summary>The marker of a range has this number plus the range. Range 0 has none.</summary>
     public const long Markers = 3L << 61;
 
+    /// <summary>The number of ranges up to index 2^53, which an epoch reaches in the year 2162: one for every 24 days.</summary>
+    public const long UsualRanges = 1L << (53 - RangeBits);
+
     private const int BlockBits = 20;
     private const int RangeBits = 42;
 

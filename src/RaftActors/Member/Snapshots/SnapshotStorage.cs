@@ -303,13 +303,32 @@ internal sealed class SnapshotStorage(
         }
     }
 
+    /// <summary>Deletes the ranges below this one, and their markers. The caller has deleted the snapshots of range 0.</summary>
     private async Task DeleteRangesBelowAsync(long range)
     {
         for (long marker = Markers + range; (marker = await NewestNumberAsync(0, marker - 1).ConfigureAwait(false)) > Markers;)
         {
-            await DeleteUpToAsync(marker - Markers, long.MaxValue, "old snapshots").ConfigureAwait(false);
-            await DeleteOneAsync((persistenceId, marker)).ConfigureAwait(false);
+            await DeleteRangeAsync(marker - Markers).ConfigureAwait(false);
         }
+
+        // Any marker that remains is damaged, and the store does not tell its number. So the ranges are deleted in turn until it is gone.
+        long highestMarker = Markers + range - 1;
+        LoadSnapshot remaining = new(persistenceId, new(highestMarker), highestMarker);
+        for (long next = 1; await AskAsync(remaining).ConfigureAwait(false) is LoadSnapshotFailed { Cause: var cause }; next++)
+        {
+            if (next >= Math.Min(range, SnapshotNumbers.UsualRanges))
+            {
+                throw new SnapshotUnusableException($"old snapshots cannot be listed: {cause.FullMessage()}", cause);
+            }
+
+            await DeleteRangeAsync(next).ConfigureAwait(false);
+        }
+    }
+
+    private async Task DeleteRangeAsync(long range)
+    {
+        await DeleteUpToAsync(range, long.MaxValue, "old snapshots").ConfigureAwait(false);
+        await DeleteOneAsync((persistenceId, Markers + range)).ConfigureAwait(false);
     }
 
     private Task DeleteUpToAsync(long range, long most, string what) =>

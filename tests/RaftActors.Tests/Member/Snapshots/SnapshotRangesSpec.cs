@@ -12,6 +12,9 @@ public sealed class SnapshotRangesSpec
     private static readonly LogIndex[] Indexes = [new(10), new(1L << 42), new((1L << 42) + 1), new(1L << 46), new((1L << 53) + 5)];
 
     private readonly Dictionary<(string Id, long Number), object> _stored = [];
+    private readonly HashSet<(string Id, long Number)> _damaged = [];
+    private bool _skipsDamaged;
+    private bool _failsLoads;
 
     private SnapshotStorage Storage => new(ActorRefs.Nobody, "a", TimeSpan.FromSeconds(1), (_, ask, _) => Task.FromResult(Answer(ask)));
 
@@ -53,6 +56,42 @@ public sealed class SnapshotRangesSpec
         Assert.Equal([Indexes[0]], await ListAsync());
     }
 
+    // The file store answers with an older snapshot in place of a damaged one, and the SQL store fails.
+    [Theory]
+    [InlineData(true, new long[] { 15 })]
+    [InlineData(true, new long[] { 1, 15, 40 })]
+    [InlineData(false, new long[] { 15 })]
+    [InlineData(false, new long[] { 1, 40 })]
+    public async Task A_range_with_a_damaged_marker_must_be_deleted_too(bool skipsDamaged, long[] damagedRanges)
+    {
+        LogIndex kept = SnapshotNumbers.Before(40) + 5;
+        foreach (long range in (long[])[0, 1, 15, 20, 40])
+        {
+            await SaveAsync(SnapshotNumbers.Before(range) + 5);
+        }
+
+        _skipsDamaged = skipsDamaged;
+        _damaged.UnionWith(damagedRanges.Select(range => ("a", SnapshotNumbers.Markers + range)));
+
+        await Storage.DeleteBelowAsync(kept);
+        Assert.Equal(["a", "range-40-of-a", "range-40-of-a"], _stored.Keys.Select(key => key.Id).Order());
+        await Storage.VerifyAsync(kept);
+
+        await Storage.DeleteAllAsync();
+        Assert.Empty(_stored);
+    }
+
+    [Fact]
+    public async Task A_deletion_must_fail_if_the_store_cannot_list_the_ranges()
+    {
+        await SaveAsync(Indexes[^1]);
+        _failsLoads = true;
+
+        SnapshotUnusableException e = await Assert.ThrowsAsync<SnapshotUnusableException>(Storage.DeleteAllAsync);
+
+        Assert.Contains("cannot be listed", e.Message, StringComparison.Ordinal);
+    }
+
     private async Task SaveAsync(LogIndex index)
     {
         await using SnapshotWriteStream content = new(Storage, index, blockBytes: 100);
@@ -79,10 +118,7 @@ public sealed class SnapshotRangesSpec
                 _stored.Add((save.Metadata.PersistenceId, save.Metadata.SequenceNr), save.Snapshot);
                 return new SaveSnapshotSuccess(save.Metadata);
             case LoadSnapshot load:
-                SelectedSnapshot? newest = UpTo(load.PersistenceId, load.Criteria) is [.., var key]
-                    ? new SelectedSnapshot(new SnapshotMetadata(key.Id, key.Number, default), _stored[key])
-                    : null;
-                return new LoadSnapshotResult(newest, load.ToSequenceNr);
+                return Load(load);
             case DeleteSnapshot one:
                 _stored.Remove((one.Metadata.PersistenceId, one.Metadata.SequenceNr));
                 return new DeleteSnapshotSuccess(one.Metadata);
@@ -91,6 +127,25 @@ public sealed class SnapshotRangesSpec
                 UpTo(many.PersistenceId, many.Criteria).ForEach(key => _stored.Remove(key));
                 return new DeleteSnapshotsSuccess(many.Criteria);
         }
+    }
+
+    private object Load(LoadSnapshot load)
+    {
+        List<(string Id, long Number)> matching = UpTo(load.PersistenceId, load.Criteria);
+        if (matching.Count == 0 && !_failsLoads)
+        {
+            return new LoadSnapshotResult(null, load.ToSequenceNr);
+        }
+
+        int position = _skipsDamaged ? matching.FindLastIndex(key => !_damaged.Contains(key)) : matching.Count - 1;
+        if (_failsLoads || position < 0 || _damaged.Contains(matching[position]))
+        {
+            return new LoadSnapshotFailed(new IOException("The checksum is wrong."));
+        }
+
+        (string id, long number) = matching[position];
+        SelectedSnapshot newest = new(new SnapshotMetadata(id, number, default), _stored[(id, number)]);
+        return new LoadSnapshotResult(newest, load.ToSequenceNr);
     }
 
     private List<(string Id, long Number)> UpTo(string id, SnapshotSelectionCriteria criteria) =>
