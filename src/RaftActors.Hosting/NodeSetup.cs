@@ -41,7 +41,7 @@ internal static class NodeSetup
             NodeConfiguration.CheckPlugins(system.Settings.Config);
         };
         builder.WithActors((system, _) => AkkaStart.RunStepAsync(() => check(system)));
-        return FilterLog(builder).WithActors((system, _) =>
+        return FilterLog(builder, options).WithActors((system, _) =>
         {
             NodeDefaults.Report(system, options);
             if (!options.IsDevelopmentNode)
@@ -64,18 +64,32 @@ internal static class NodeSetup
             !options.Nodes.Values.Any(voter => $"@{voter}".EndsWith($"@{options.Address}", StringComparison.OrdinalIgnoreCase)),
             "is that of a voter in Nodes. A voter has a NodeId instead");
         Config remoting = options.WithRemoting(ConfigurationFactory.ParseString(options.Listener(host, port)));
-        return FilterLog(builder).AddHocon(remoting, HoconAddMode.Append).WithActors((system, _) =>
-        {
-            foreach (string voter in options.Nodes.Values.Where(PeerAddress.IsValid))
-            {
-                PeerLogFilter.Of(system)?.Add(PeerAddress.Resolve(voter, ((ExtendedActorSystem)system).Provider.DefaultAddress));
-            }
-        });
+        return FilterLog(builder, options).AddHocon(remoting, HoconAddMode.Append);
     }
 
-    // The application's own filter stays: only one can be there.
-    private static AkkaConfigurationBuilder FilterLog(AkkaConfigurationBuilder builder) =>
-        builder.Setups.Any(s => s is LogFilterSetup) ? builder : builder.AddSetup(new LogFilterSetup([new PeerLogFilter()]));
+    /// <summary>
+    /// Adds the filter for Akka.Remote's lines about peers, unless the application has filters of its own: a system has only one setup
+    /// for them. The filter learns the other nodes now, because they may connect before any stream of this node has started.
+    /// </summary>
+    private static AkkaConfigurationBuilder FilterLog(AkkaConfigurationBuilder builder, RaftNodeOptions options)
+    {
+        if (builder.Setups.OfType<LogFilterSetup>().FirstOrDefault() is not { } setup)
+        {
+            setup = new LogFilterSetup([new PeerLogFilter()]);
+            builder.AddSetup(setup);
+        }
+
+        PeerLogFilter? filter = setup.Filters.OfType<PeerLogFilter>().FirstOrDefault();
+        foreach ((string id, string address) in options.Nodes)
+        {
+            if (id != options.Id && PeerAddress.IsValid(address))
+            {
+                filter?.Add(PeerAddress.Resolve(address, Address.AllSystems));
+            }
+        }
+
+        return builder;
+    }
 
     private static void Require(RaftNodeOptions options, bool holds, string allowed)
     {

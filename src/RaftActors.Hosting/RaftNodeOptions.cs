@@ -109,7 +109,7 @@ public sealed class RaftNodeOptions
     /// <summary>Set by <see cref="Bind"/> for a single node of production that writes no backups.</summary>
     internal bool HasOnlyCopy { get; set; }
 
-    private string Id => NodeId.ToString(CultureInfo.InvariantCulture);
+    internal string Id => NodeId.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>
     /// Reads the options with the defaults of <c>AddRaftDatabase</c>. In development, a section without <see cref="Nodes"/> means one node

@@ -2,6 +2,8 @@ using System.Reflection;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Tests.Shared;
@@ -115,6 +117,25 @@ public sealed class HostLogSpec(ITestOutputHelper output)
             from line in cluster.Log
             where line.LogLevel() >= LogLevel.WarningLevel && !OfSlowMachine.Any(id => $"{line}".Contains($"[EventId={id}]"))
             select $"{line}");
+    }
+
+    // The other nodes connect as soon as remoting listens, which is long before the first stream starts.
+    [Theory]
+    [InlineData("10.0.0.2%3A4001", LogFilterDecision.Drop)]
+    [InlineData("10.0.0.2%3A40010", LogFilterDecision.NoDecision)]
+    [InlineData("10.0.0.9%3A4001", LogFilterDecision.NoDecision)]
+    public void A_lost_connection_to_another_node_must_be_filtered_before_the_system_starts(string peer, LogFilterDecision expected)
+    {
+        AkkaConfigurationBuilder akka = new AkkaConfigurationBuilder(new ServiceCollection(), "shop").WithRaft(raft =>
+        {
+            raft.NodeId = 1;
+            raft.Nodes = new() { ["1"] = "10.0.0.1:4001", ["2"] = "10.0.0.2:4001" };
+        });
+        string writer = $"akka.tcp://shop@10.0.0.1:4001/system/endpointManager/reliableEndpointWriter-akka.tcp%3A%2F%2Fshop%40{peer}-2";
+
+        LogFilterBase filter = Assert.Single(akka.Setups.OfType<LogFilterSetup>().Single().Filters);
+
+        Assert.Equal(expected, filter.ShouldKeepMessage(new Error(null, writer, typeof(ActorBase), "Disassociated")));
     }
 
     private async Task<string[]> RunAsync(params string[] arguments)

@@ -54,8 +54,8 @@ public sealed class PeerLogFilter : LogFilterBase
     internal static PeerLogFilter? Of(ActorSystem system) =>
         system.Settings.Setup.Get<LogFilterSetup>() is { HasValue: true } setup ? setup.Value.Filters.OfType<PeerLogFilter>().FirstOrDefault() : null;
 
-    // Without the protocol, which the lower layers of Akka.Remote spell differently.
-    internal void Add(Address member) => _members.TryAdd($"://{member.System}@{member.Host}:{member.Port}", true);
+    // Only host and port count. The layers of Akka.Remote spell the protocol differently, and a system that has not started has no name.
+    internal void Add(Address member) => _members.TryAdd($"@{member.Host}:{member.Port}", true);
 
     // Port 425 is not port 4251.
     private static bool Names(string text, string member)
