@@ -12,7 +12,7 @@ public sealed class AccountsToolsSpec(ITestOutputHelper output) : IDisposable
     private static readonly string Configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
 
     // As deep in the repository as the example, so that its project file works unchanged.
-    private readonly string _copy = Path.Combine(Repository.Root, "artifacts", $"accounts-{Guid.NewGuid():N}");
+    private readonly string _copy = Path.Combine(Repository.Root, "artifacts", "copies", $"accounts-{Guid.NewGuid():N}");
     private readonly ProcessGroup _node = new(output);
 
     public void Dispose()

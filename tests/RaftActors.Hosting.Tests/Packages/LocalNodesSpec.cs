@@ -1,3 +1,5 @@
+using System.ComponentModel;
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
@@ -94,14 +96,14 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
         Start(Development, Project, "dotnet run");
         await _servers.GetAsync(Development, "/health/ready");
         Assert.Equal(expected, await AddAsync(Development, 7));
-        await StopAsync([Development], [Development]);
+        await StopAsync(Development);
     }
 
     private async Task RunAppHostAsync(int expected)
     {
         Start(AppHost, Solution, CommandOf(Path.Combine(Solution, "README.md"), "AppHost"));
         await MustReplicateAsync(expected);
-        await StopAsync([AppHost], Nodes);
+        await StopAsync(AppHost);
     }
 
     private async Task RunNodesAsync(Func<int, string> command, int expected)
@@ -114,7 +116,7 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
         }
 
         await MustReplicateAsync(expected);
-        await StopAsync(Nodes, Nodes);
+        await StopAsync(Nodes);
     }
 
     private async Task MustReplicateAsync(int expected)
@@ -132,12 +134,28 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
         return reply.As<long>();
     }
 
-    private async Task StopAsync(int[] processes, int[] nodes)
+    // The AppHost ends before its nodes do, and a node still has its peers' port and its data folder after it has closed its web port.
+    private async Task StopAsync(params int[] processes)
     {
         await Task.WhenAll(processes.Select(process => _servers[process].TerminateAsync()));
-        foreach (int node in nodes)
+        await Poll.UntilAsync(() => !IsAnyNodeRunning(), what: "all nodes have ended");
+    }
+
+    private bool IsAnyNodeRunning()
+    {
+        Process[] namesakes = Process.GetProcessesByName(_application.Name);
+        try
         {
-            await Poll.UntilAsync(async () => await _servers.TrySendAsync(node, HttpMethod.Get, "/health/live") is null);
+            return namesakes.Any(process => process.MainModule?.FileName.StartsWith(Project, StringComparison.Ordinal) == true);
+        }
+        catch (Exception e) when (e is Win32Exception or InvalidOperationException)
+        {
+            // One has just ended, so the list is out of date.
+            return true;
+        }
+        finally
+        {
+            Array.ForEach(namesakes, process => process.Dispose());
         }
     }
 
