@@ -1,4 +1,5 @@
 using RaftActors.Tests.Shared.Processes;
+using Xunit;
 
 namespace RaftActors.Tests.Shared;
 
@@ -56,15 +57,20 @@ internal sealed class Wine : IAsyncDisposable
 
     private async Task BootAsync()
     {
+        // Debian's first command in a prefix picks a random folder for the server's socket. Two at once would each pick their own.
+        Assert.False(await IsServerRunningAsync());
         _server = Command("wineserver", "--foreground", "--persistent").Start();
 
-        // A client that finds no server starts another, which nobody would own. With signal 0, this only asks whether one runs.
-        await _server.UntilAsync(async () => (await Command("wineserver", "--kill=0").RunAsync()).Code == 0, "the Wine server runs");
+        // A client that finds no server starts another, which nobody would own.
+        await _server.UntilAsync(IsServerRunningAsync, "the Wine server runs");
 
         string log = _prefix.File("boot.log");
         ProcessResult boot = await Logged(log, "winecfg", "-v", "win10").RunAsync();
         (boot with { Errors = boot.Errors + await File.ReadAllTextAsync(log) }).MustBe(0);
     }
+
+    // With signal 0, this command kills nothing.
+    private async Task<bool> IsServerRunningAsync() => (await Command("wineserver", "--kill=0").RunAsync()).Code == 0;
 
     private TestProgram Command(params string[] words) => Network.Inside(new TestProgram(words))
         .With("WINEPREFIX", _prefix.Path)
