@@ -51,8 +51,8 @@ public sealed class HostedSpec(ITestOutputHelper output)
         await old.StartAllAsync();
         foreach (int node in old.Founders)
         {
-            await (await Catalog(old, 1).CreateAsync($"t{node}")).ProposeAsync(new Run("graph"));
-            await (await Catalog(old, node).GetAsync("t1")).ProposeAsync(new Run("generated values"));
+            await RunAsync(await Catalog(old, 1).CreateAsync($"t{node}"), "graph");
+            await RunAsync(await Catalog(old, node).GetAsync("t1"), "generated values");
         }
 
         string[] before = await RowsAsync(old);
@@ -69,7 +69,7 @@ public sealed class HostedSpec(ITestOutputHelper output)
         await restored.StartAllAsync();
 
         Assert.Equal(before, await RowsAsync(restored));
-        await (await Catalog(restored, 1).GetAsync("t1")).ProposeAsync(new Run("generated values"));
+        await RunAsync(await Catalog(restored, 1).GetAsync("t1"), "generated values");
         string[] keyed = [.. (await RowsAsync(restored)).Where(row => row.Split(':')[0] is "Authors" or "Loans")];
         Assert.Equal(4 + 15, keyed.Select(row => row.Split('|')[0]).Distinct().Count());
 
@@ -79,6 +79,13 @@ public sealed class HostedSpec(ITestOutputHelper output)
         };
 
         static RaftCatalog<Run> Catalog(HostCluster cluster, int node) => cluster[node].GetRequiredService<RaftCatalog<Run>>();
+
+        // On a busy machine, the compilation of EF Core's first save can outlast the 10 s of a catalog's command.
+        static Task<string> RunAsync(CatalogStream<Run> tenant, string operation)
+        {
+            string key = Guid.NewGuid().ToString("N");
+            return Elections.RetryAsync(() => tenant.ProposeOnceAsync(key, new Run(operation)));
+        }
 
         static async Task<string[]> RowsAsync(HostCluster cluster) =>
         [
