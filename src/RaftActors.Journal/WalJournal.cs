@@ -168,20 +168,23 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         base.PostStop();
     }
 
+    /// <inheritdoc/>
+    protected override bool Receive(object message) => Handle(message, Sender);
+
     /// <summary>
     /// Handles the journal protocol of Akka.Persistence, and the runtime's own requests. Writes, replays, deletions and purges are stashed
     /// while the log is being opened. Returns false for an unknown message.
     /// </summary>
-    protected override bool Receive(object message)
+    private bool Handle(object message, IActorRef sender)
     {
         switch (message)
         {
             case CheckJournalHealth:
-                Sender.Tell(new JournalHealthCheckResponse(Health()), Self);
+                sender.Tell(new JournalHealthCheckResponse(Health()), Self);
                 return true;
             case WriteMessages or ReplayMessages or ReplayWhile or DeleteMessagesTo or Purge or GroupCommit.Round or IWriteGroup
                 when _opened is null && _openFailure is null:
-                _stash.Enqueue((message, Sender));
+                _stash.Enqueue((message, sender));
                 return true;
             case GroupCommit.Round round:
                 _groupCommit.End(round);
@@ -202,11 +205,11 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 _ = DeleteAsync(delete, Self);
                 return true;
             case ListPersistenceIds:
-                _ = _opening.PipeTo(Sender, Self, static log => log.PersistenceIds());
+                _ = _opening.PipeTo(sender, Self, static log => log.PersistenceIds());
                 return true;
             case Purge:
                 _ = (_opened?.PurgeAsync() ?? Task.FromException(_openFailure!))
-                    .PipeTo(Sender, Self, static () => string.Empty, static e => e.GetBaseException().Message);
+                    .PipeTo(sender, Self, static () => string.Empty, static e => e.GetBaseException().Message);
                 return true;
             case LookForOverdue:
                 _answers.FailOverdue(_callTimeout, _settings.Directory);
@@ -281,7 +284,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     {
         while (_stash.TryDequeue(out (object Request, IActorRef Sender) stashed))
         {
-            Receive(stashed.Request);
+            Handle(stashed.Request, stashed.Sender);
         }
     }
 

@@ -1,7 +1,9 @@
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Persistence;
 using Akka.TestKit;
 using RaftActors.Journal.Wal;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -63,7 +65,7 @@ public sealed class WalJournalSpec : PluginContractSpec
 
         // The same directory again: its lock is taken.
         using ActorSystem second = ActorSystem.Create(
-            "second", Akka.Configuration.ConfigurationFactory.ParseString("raft-actors.journal.wal.lock-timeout = 0s, akka.loglevel = OFF, akka.stdout-loglevel = OFF").WithFallback(Plugins.Config(Folder!)));
+            "second", ConfigurationFactory.ParseString("raft-actors.journal.wal.lock-timeout = 0s, akka.loglevel = OFF, akka.stdout-loglevel = OFF").WithFallback(Plugins.Config(Folder!)));
         IActorRef journal = Akka.Persistence.Persistence.Instance.Apply(second).JournalFor("");
         journal.Tell(Write(actor, 2, 1));
         actor.ExpectMsg<WriteMessageSuccess>();
@@ -71,6 +73,24 @@ public sealed class WalJournalSpec : PluginContractSpec
         Assert.EndsWith("stop that first.", Assert.IsType<JournalInUseException>(refused).Message, StringComparison.Ordinal);
         PersistenceHealthCheckResult health = await HealthAsync(second);
         Assert.Equal((PersistenceHealthStatus.Unhealthy, refused.Message), (health.Status, health.Description));
+    }
+
+    [Fact]
+    public async Task A_purge_that_arrives_while_the_log_is_being_opened_must_be_answered()
+    {
+        TestProbe actor = CreateTestProbe();
+        _journal.Tell(Write(actor, 1, 1));
+        actor.ExpectMsg<WriteMessagesSuccessful>();
+
+        // The second journal waits for the first one's lock. Its health is answered behind the purge, which has then been stashed.
+        Config waiting = ConfigurationFactory.ParseString("raft-actors.journal.wal.lock-timeout = 1m, akka.loglevel = OFF");
+        using ActorSystem second = ActorSystem.Create("second", waiting.WithFallback(Plugins.Config(Folder!)));
+        Task<string> failure = Akka.Persistence.Persistence.Instance.Apply(second).JournalFor("").Ask<string>("purge", Poll.Limit);
+        Assert.NotEqual(PersistenceHealthStatus.Healthy, (await HealthAsync(second)).Status);
+
+        Sys.Stop(_journal);
+
+        Assert.Empty(await failure);
     }
 
     [Fact]
