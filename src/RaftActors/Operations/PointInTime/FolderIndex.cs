@@ -30,7 +30,7 @@ internal sealed class FolderIndex
         }
 
         List<History> histories = clusters.ConvertAll(static cluster => new History([.. cluster]));
-        histories.ForEach(history => histories.ForEach(history.StartAfterIfRecoveredFrom));
+        histories.ForEach(history => histories.ForEach(history.StartAfterIfContinues));
         Histories = [.. histories.OrderBy(static history => history.Started)];
         Damage = [.. nodes.SelectMany(static node => node.Damage)];
     }
@@ -112,6 +112,12 @@ internal sealed class FolderIndex
         && (old.End < next.Started || (old.End < next.Started + MaxRollingRestore && old.End < next.End - Timeline.MaxSilence));
 
     /// <summary>
+    /// True if <paramref name="old"/> is a part of the same cluster that ended before the retention of <paramref name="next"/>. Within the
+    /// retention it may have writes that the other lacks, for example if the cluster was started from old copies of its disks.
+    /// </summary>
+    private static bool IsOutlivedBy(History old, History next) => old.End < next.RetainedSince && next.Continues(old);
+
+    /// <summary>
     /// Reads the headers of each node's folder, and then the files that running nodes have added meanwhile, as far as rows refer to their
     /// entries. It blocks.
     /// </summary>
@@ -143,24 +149,24 @@ internal sealed class FolderIndex
     }
 
     /// <summary>
-    /// Where a forced recovery has split one cluster into two histories, drops the one that has no files from a moment which the other has:
-    /// the excluded nodes after their end, or the survivors before their first file. Start times cannot decide that, because an excluded
-    /// node may restart, and write again, after the recovery.
+    /// Where the folders of one cluster have become two histories, drops the one that has no files from a moment which the other has: the
+    /// folders that were left behind after their end, or the others before their first file. Start times cannot decide that, because a node
+    /// that a forced recovery has excluded may restart, and write again, after the recovery.
     /// </summary>
-    private static History[] WithoutOtherSideOfRecovery(History[] histories, long moment)
+    private static History[] WithoutOtherPartOfCluster(History[] histories, long moment)
     {
         History[] spanning = Array.FindAll(histories, history => history.FirstTime <= moment && moment <= history.End);
-        return Array.FindAll(histories, history => !IsEndedExcluded(history) && !IsLaterSurvivor(history));
+        return Array.FindAll(histories, history => !IsEndedPart(history) && !IsLaterPart(history));
 
-        bool IsEndedExcluded(History history) => history.End < moment && spanning.Any(other => other.IsRecoveredFrom(history));
+        bool IsEndedPart(History history) => history.End < moment && spanning.Any(other => other.Continues(history));
 
-        bool IsLaterSurvivor(History history) => moment < history.FirstTime && spanning.Any(history.IsRecoveredFrom);
+        bool IsLaterPart(History history) => moment < history.FirstTime && spanning.Any(history.Continues);
     }
 
     /// <summary>
     /// The histories (each the backups of one cluster) that a target may mean. A target that names one means that one, and a target with an
-    /// index may mean any. For the newest state, they are the latest one and all that it has not replaced. For a moment, they are the
-    /// latest one that had started by then, and the earlier ones that had not ended.
+    /// index may mean any. For the newest state, they are the latest one and all that it has not replaced or outlived. For a moment,
+    /// they are the latest one that had started by then, and the earlier ones that had not ended.
     /// </summary>
     private History[] CandidatesFor(RestoreTarget target)
     {
@@ -178,14 +184,14 @@ internal sealed class FolderIndex
         History[] begun = [.. Histories.Where(history => moment is null || history.Started <= moment).DefaultIfEmpty(Histories[0])];
         if (moment is not null)
         {
-            begun = WithoutOtherSideOfRecovery(begun, moment.Value);
+            begun = WithoutOtherPartOfCluster(begun, moment.Value);
         }
 
         History latest = begun[^1];
         if (moment is null || (target.MayBeAfterEnd && moment > latest.End))
         {
             // A cluster that has lost its disks and started empty writes to the folder too, and its state is not the one that is wanted.
-            return [.. begun.Where(other => other == latest || !IsReplacedBy(other, latest))];
+            return [.. begun.Where(other => other == latest || !(IsReplacedBy(other, latest) || IsOutlivedBy(other, latest)))];
         }
 
         return [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];

@@ -42,7 +42,7 @@ internal sealed class History
     public string Name => Nodes[0].Name;
 
     /// <summary>
-    /// When the history began: the earliest start of a process that its files report, unless <see cref="StartAfterIfRecoveredFrom"/> has
+    /// When the history began: the earliest start of a process that its files report, unless <see cref="StartAfterIfContinues"/> has
     /// moved it. Histories are ordered by it.
     /// </summary>
     public long Started { get; private set; }
@@ -82,30 +82,34 @@ internal sealed class History
     public IEnumerable<string> MissingFiles => Nodes.SelectMany(node => node.MissingSince(RetainedSince));
 
     /// <summary>
-    /// Moves <see cref="Started"/> after the end of another history, if that consists of the nodes which a forced recovery of this cluster
-    /// has left behind. Without a shared folder nobody expires their files, and they become a history of their own once the survivors have
-    /// no files left from before the recovery.
+    /// Moves <see cref="Started"/> after the end of another history, if that consists of folders which this cluster has left behind: those
+    /// of lost disks, and of nodes that were removed or that a forced recovery has excluded. Without a shared folder nobody expires their
+    /// files, and they become a history of their own once the other nodes have no files left from that time.
     /// </summary>
-    public void StartAfterIfRecoveredFrom(History other)
+    public void StartAfterIfContinues(History other)
     {
         bool hasOutlived = Started <= other.End && other.End < FirstTime;
-        if (hasOutlived && IsRecoveredFrom(other))
+        if (hasOutlived && Continues(other))
         {
             Started = other.End + 1;
         }
     }
 
     /// <summary>
-    /// True if this history continues the other after a forced recovery: one of its streams has the same identity there, and a later
-    /// generation here. A cluster that was restored from a backup never does, because it gets new identities.
+    /// True if this history may be a later part of the other's cluster: they share the identity of a stream, and a forced recovery has not
+    /// given such a stream a later generation there than here. A cluster that was restored from a backup, or founded again, has new
+    /// identities.
     /// </summary>
-    public bool IsRecoveredFrom(History other)
+    public bool Continues(History other)
     {
-        IEnumerable<bool> isRecovered =
-            from own in Streams.Select(static stream => stream[^1])
-            join theirs in other.Streams.Select(static stream => stream[^1]) on own.Id equals theirs.Id
-            select own.Row.Key.Identity == theirs.Row.Key.Identity && own.Row.Key.Generation > theirs.Row.Key.Generation;
-        return isRecovered.Contains(true);
+        bool[] isCurrent =
+        [
+            .. from own in Streams.Select(static stream => stream[^1].Row.Key)
+            join theirs in other.Streams.Select(static stream => stream[^1].Row.Key)
+                on (own.Id, own.Identity) equals (theirs.Id, theirs.Identity)
+            select own.Generation >= theirs.Generation,
+        ];
+        return isCurrent.Length > 0 && !isCurrent.Contains(false);
     }
 
     /// <summary>

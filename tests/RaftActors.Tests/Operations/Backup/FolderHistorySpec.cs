@@ -84,6 +84,36 @@ public sealed class FolderHistorySpec : IDisposable
         Assert.Contains("Choose one", Assert.Throws<BackupException>(() => index.Choose(target)).Message, StringComparison.Ordinal);
     }
 
+    // The remaining nodes have restarted since, so nothing but the identity links their files to it.
+    [Fact]
+    public async Task The_old_folder_of_a_lost_disk_must_be_chosen_only_for_its_own_moments()
+    {
+        Write(Lost, (10, [Early]), (20, []));
+        Write(Survivor, startedAt: 690, (700, [Early]), (800, []));
+
+        FolderIndex index = await ReadIndexAsync();
+
+        Assert.Equal([Lost, Survivor], index.Histories.Select(history => history.Name));
+        Assert.Equal(Survivor, index.Choose(new()).Name);
+        Assert.Equal(Survivor, index.Choose(new() { Until = 900_000, MayBeAfterEnd = true }).Name);
+        Assert.Equal(Survivor, index.Choose(new() { Until = 750_000 }).Name);
+        Assert.Equal(Lost, index.Choose(new() { Until = 15_000 }).Name);
+    }
+
+    // In the first case the cluster has started from old copies of its disks. In the second, the later files are of excluded nodes.
+    [Theory]
+    [InlineData(650, 0)]
+    [InlineData(20, 1)]
+    public async Task The_operator_must_choose_if_the_later_files_may_lack_writes_of_the_earlier_ones(int endedAt, uint generation)
+    {
+        Write(Lost, (10, [Early with { Key = new(1, 1, generation) }, Late]), (endedAt, []));
+        Write(Survivor, startedAt: 690, (700, [Early, Late]), (800, []));
+
+        FolderIndex index = await ReadIndexAsync();
+
+        Assert.Contains("--history", Assert.Throws<BackupException>(() => index.Choose(new())).Message, StringComparison.Ordinal);
+    }
+
     private static StreamRow Row(uint id, string name) => new() { Key = new(id, 1, 0), Chain = new(0, 0, null, 0), Name = name };
 
     private static string[] NamesAt(History history, int second) => [.. history.At(second * 1000L).Select(stream => stream.Label)];
@@ -92,8 +122,10 @@ public sealed class FolderHistorySpec : IDisposable
     {
         Write(Lost, (10, [Early]), (lostAt, []));
         Write(Survivor, (700, [Early with { Key = new(1, identity, 1), Term = 1L << 40 }]), (800, []));
-        return FolderIndex.ReadAsync([_folder.Path], false, null, CancellationToken.None);
+        return ReadIndexAsync();
     }
+
+    private Task<FolderIndex> ReadIndexAsync() => FolderIndex.ReadAsync([_folder.Path], false, null, CancellationToken.None);
 
     private History Read(params (int Second, StreamRow[] Rows)[] files)
     {
@@ -103,13 +135,16 @@ public sealed class FolderHistorySpec : IDisposable
         return new History([node]);
     }
 
-    private void Write(string node, params (int Second, StreamRow[] Rows)[] files)
+    private void Write(string node, params (int Second, StreamRow[] Rows)[] files) => Write(node, startedAt: 0, files);
+
+    private void Write(string node, int startedAt, params (int Second, StreamRow[] Rows)[] files)
     {
+        long started = startedAt * 1000L;
         string series = Directory.CreateDirectory(Path.Combine(_folder.File(node), FolderLayout.NewSeries(0, 0))).FullName;
         foreach ((int number, (int second, StreamRow[] rows)) in files.Index())
         {
             long time = second * 1000L;
-            LogHeader header = new() { Number = number, Time = time, Started = 0, Retention = 600_000, Peers = [], Streams = rows };
+            LogHeader header = new() { Number = number, Time = time, Started = started, Retention = 600_000, Peers = [], Streams = rows };
             File.WriteAllBytes(Path.Combine(series, FolderLayout.LogFile(number)), LogFile.Encode(header));
         }
     }
