@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
@@ -8,7 +9,7 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// The witnesses of a mistake. Every second they read and write through every node, and probe its health. Unlike <see cref="Clients"/>,
 /// they neither retry nor wait for earlier answers, so a stream that hangs cannot keep them from the others.
 /// </summary>
-internal sealed class Callers(Cluster cluster, Clients clients)
+internal sealed partial class Callers(Cluster cluster, Clients clients)
 {
     // A little more than client-timeout. A catalog would retry for half a minute, which no user takes for a success.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(6);
@@ -50,7 +51,7 @@ internal sealed class Callers(Cluster cluster, Clients clients)
             {
                 open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: true), timeout)));
                 open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: false), timeout)));
-                open.Add(ProbeAsync(model, node));
+                open.Add(ProbeAsync(model, node, names));
             }
 
             await EventLoop.DelayAsync(1);
@@ -86,6 +87,9 @@ internal sealed class Callers(Cluster cluster, Clients clients)
         }));
     }
 
+    [GeneratedRegex(@"stream (?<stream>\S+): this member is receiving or loading the leader's state")]
+    private static partial Regex Receiving();
+
     private async Task CallAsync(CallerModel model, ServiceNode node, Route route, TimeSpan timeout)
     {
         await EventLoop.DelayAsync(cluster.Random.Next(4) * 0.25);
@@ -102,9 +106,11 @@ internal sealed class Callers(Cluster cluster, Clients clients)
         }
     }
 
-    private async Task ProbeAsync(CallerModel model, ServiceNode node)
+    private async Task ProbeAsync(CallerModel model, ServiceNode node, string[] called)
     {
         (HealthStatus readiness, bool isLive, string reason) = await HealthOfAsync(node);
-        model.VerifyHealth(node.Id, Now, readiness, isLive, reason);
+        IEnumerable<string> receiving = Receiving().Matches(reason).Select(match => match.Groups["stream"].Value);
+        bool isOtherBehind = receiving.Except(called.Select(IAppClient.FullNameOf)).Any();
+        model.VerifyHealth(node.Id, Now, readiness, isLive, reason, isOtherBehind);
     }
 }

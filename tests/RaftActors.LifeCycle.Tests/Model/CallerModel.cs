@@ -58,14 +58,16 @@ internal sealed class CallerModel(Damage damage)
         _serving.Remove(route.Node);
     }
 
-    public void VerifyHealth(uint node, double now, HealthStatus readiness, bool isLive, string reason)
+    /// <param name="isOtherBehind">The node is receiving the state of a stream that the callers do not use, so it is not ready.</param>
+    public void VerifyHealth(uint node, double now, HealthStatus readiness, bool isLive, string reason, bool isOtherBehind = false)
     {
         foreach ((Route route, (double first, double last)) in _failing.Where(f => f.Key.Node == node))
         {
             ThrowUnless(readiness != HealthStatus.Healthy || last - first < Limit, TooGood, () => $"{route} fails since {first:0.0} s");
         }
 
-        bool hasServedAll = now - _serving.GetValueOrDefault(node, now) > Limit && !_failing.Keys.Any(route => route.Node == node);
+        bool hasServedCallers = now - _serving.GetValueOrDefault(node, now) > Limit && !_failing.Keys.Any(route => route.Node == node);
+        bool hasServedAll = hasServedCallers && !isOtherBehind;
         ThrowUnless(readiness != HealthStatus.Unhealthy || !hasServedAll, TooBad, () => $"node {node} serves, and is not ready: {reason}");
         bool isAllowed =
             readiness >= damage.Worst(node) || (readiness == HealthStatus.Degraded && damage.MovesLeader && _metTransfer.Add(node));
