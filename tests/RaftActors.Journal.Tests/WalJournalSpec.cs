@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.TestKit;
 using RaftActors.Journal.Wal;
-using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -85,7 +84,8 @@ public sealed class WalJournalSpec : PluginContractSpec
         // The second journal waits for the first one's lock. Its health is answered behind the purge, which has then been stashed.
         Config waiting = ConfigurationFactory.ParseString("raft-actors.journal.wal.lock-timeout = 1m, akka.loglevel = OFF");
         using ActorSystem second = ActorSystem.Create("second", waiting.WithFallback(Plugins.Config(Folder!)));
-        Task<string> failure = Akka.Persistence.Persistence.Instance.Apply(second).JournalFor("").Ask<string>("purge", Poll.Limit);
+        IActorRef journal = Akka.Persistence.Persistence.Instance.Apply(second).JournalFor("");
+        Task<string> failure = journal.Ask<string>("purge", TimeSpan.FromSeconds(20));
         Assert.NotEqual(PersistenceHealthStatus.Healthy, (await HealthAsync(second)).Status);
 
         Sys.Stop(_journal);
