@@ -306,13 +306,19 @@ internal sealed class SnapshotStorage(
     /// <summary>Deletes the ranges below this one, and their markers. The caller has deleted the snapshots of range 0.</summary>
     private async Task DeleteRangesBelowAsync(long range)
     {
-        for (long marker = Markers + range; (marker = await NewestNumberAsync(0, marker - 1).ConfigureAwait(false)) > Markers;)
+        long highestMarker = Markers + range - 1;
+        long marker = await NewestNumberAsync(0, highestMarker, ifUnreadable: -1).ConfigureAwait(false);
+        if (marker == 0)
+        {
+            return;
+        }
+
+        for (; marker > Markers; marker = await NewestNumberAsync(0, marker - 1).ConfigureAwait(false))
         {
             await DeleteRangeAsync(marker - Markers).ConfigureAwait(false);
         }
 
         // Any marker that remains is damaged, and the store does not tell its number. So the ranges are deleted in turn until it is gone.
-        long highestMarker = Markers + range - 1;
         LoadSnapshot remaining = new(persistenceId, new(highestMarker), highestMarker);
         for (long next = 1; await AskAsync(remaining).ConfigureAwait(false) is LoadSnapshotFailed { Cause: var cause }; next++)
         {
@@ -334,7 +340,7 @@ internal sealed class SnapshotStorage(
     private Task DeleteUpToAsync(long range, long most, string what) =>
         DeleteAsync(new DeleteSnapshots(_numbers.IdOf(range), new SnapshotSelectionCriteria(most, DateTime.MaxValue, 0, null)), what);
 
-    private async Task<long> NewestNumberAsync(long range, long most)
+    private async Task<long> NewestNumberAsync(long range, long most, long ifUnreadable = 0)
     {
         object answer = await AskAsync(new LoadSnapshot(_numbers.IdOf(range), new(most), most)).ConfigureAwait(false);
         return answer switch
@@ -342,6 +348,7 @@ internal sealed class SnapshotStorage(
             LoadSnapshotResult { Snapshot: { } found } => found.Metadata.SequenceNr,
             LoadSnapshotFailed { Cause: var cause } when StorageTrouble.IsShortage(cause) =>
                 throw new SnapshotUnusableException($"the snapshots cannot be listed: {cause.FullMessage()}", cause),
+            LoadSnapshotFailed => ifUnreadable,
             _ => 0,
         };
     }
