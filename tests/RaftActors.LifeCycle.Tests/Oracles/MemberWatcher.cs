@@ -112,6 +112,7 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
     {
         if (IsOf(core))
         {
+            mirror.RecordCommitOf(core);
             mirror.Check(_image, static (cores, image) => cores.TellStepped(image));
         }
     }

@@ -14,6 +14,8 @@ internal sealed class StreamMirror(string name)
         seed: 0,
         history => AllInvariants.OfCores(history, largestBatch: 0).Where(invariant => invariant is not BuffersAreBounded));
 
+    private (Generation Generation, LogIndex Index) _highestCommit;
+
     public string Name => name;
 
     /// <summary>The watcher of each member's latest start.</summary>
@@ -32,9 +34,8 @@ internal sealed class StreamMirror(string name)
     /// <summary>The members whose entries a leader has replaced.</summary>
     public HashSet<NodeId> Truncated { get; } = [];
 
-    /// <summary>As the member knows it that has committed most.</summary>
-    public StreamMembership? Membership => Members.Keys.Select(id => ImageOf(id).Core).OfType<RaftCore>()
-        .MaxBy(core => (core.Generation.Value, core.CommitIndex))?.Membership;
+    /// <summary>The membership of the member that was the first to reach the highest commit index.</summary>
+    public StreamMembership? Membership { get; private set; }
 
     /// <summary>What precedes a restore counts as committed.</summary>
     public bool IsCommitted(EntryId entry) =>
@@ -44,6 +45,16 @@ internal sealed class StreamMirror(string name)
 
     /// <summary>What members of an earlier generation do is not part of the stream's history.</summary>
     public bool Counts(RaftCore core) => core.Generation == _cores.Generation;
+
+    /// <summary>Remembers the membership, because a member that restarts no longer knows what it had committed.</summary>
+    public void RecordCommitOf(RaftCore core)
+    {
+        if ((core.Generation, core.CommitIndex).CompareTo(_highestCommit) > 0)
+        {
+            _highestCommit = (core.Generation, core.CommitIndex);
+            Membership = core.Membership;
+        }
+    }
 
     public void Check<T>(T what, Action<CoreCluster, T> tell)
     {
