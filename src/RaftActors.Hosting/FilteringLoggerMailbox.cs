@@ -39,9 +39,7 @@ internal sealed class FilteringLoggerMailbox(Settings settings, Config config)
     internal sealed class LogQueue(Settings settings) : IMessageQueue, ILoggerMessageQueueSemantics
     {
         private readonly UnboundedMessageQueue _queue = new();
-        private readonly PeerLogFilter? _filter = settings.Setup.Get<LogFilterSetup>() is { HasValue: true } setup
-            ? setup.Value.Filters.OfType<PeerLogFilter>().FirstOrDefault()
-            : null;
+        private readonly PeerLogFilter? _filter = PeerLogFilter.Of(settings);
 
         public bool HasMessages => _queue.HasMessages;
 

@@ -79,7 +79,7 @@ internal static class NodeSetup
             builder.AddSetup(setup);
         }
 
-        PeerLogFilter? filter = setup.Filters.OfType<PeerLogFilter>().FirstOrDefault();
+        PeerLogFilter? filter = PeerLogFilter.Of(setup);
         foreach ((string id, string address) in options.Nodes)
         {
             if (id != options.Id && PeerAddress.IsValid(address))

@@ -76,7 +76,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         MaxFrameBytes = (int)Math.Min(frame - EnvelopeBytes, int.MaxValue);
         bool isSet = ScalarText.TryReadSize(config.GetString("raft-actors.remoting.max-frame-bytes", "0"), out long wanted) && wanted > 0;
         _maxBundleBytes = isSet ? (int)Math.Min(wanted, MaxFrameBytes) : MaxFrameBytes;
-        _logFilter = PeerLogFilter.Of(system);
+        _logFilter = PeerLogFilter.Of(system.Settings);
         if (system.Provider is IRemoteActorRefProvider remote)
         {
             TransportCheck.Run(system, remote.RemoteSettings);

@@ -51,8 +51,11 @@ public sealed class PeerLogFilter : LogFilterBase
     }
 
     /// <summary>The filter of an actor system; null when it was created without one.</summary>
-    internal static PeerLogFilter? Of(ActorSystem system) =>
-        system.Settings.Setup.Get<LogFilterSetup>() is { HasValue: true } setup ? setup.Value.Filters.OfType<PeerLogFilter>().FirstOrDefault() : null;
+    internal static PeerLogFilter? Of(Settings system) =>
+        system.Setup.Get<LogFilterSetup>() is { HasValue: true } setup ? Of(setup.Value) : null;
+
+    /// <summary>Null if the setup has only the application's own filters.</summary>
+    internal static PeerLogFilter? Of(LogFilterSetup setup) => setup.Filters.OfType<PeerLogFilter>().FirstOrDefault();
 
     // Only host and port count. The layers of Akka.Remote spell the protocol differently, and a system that has not started has no name.
     internal void Add(Address member) => _members.TryAdd($"@{member.Host}:{member.Port}", true);
