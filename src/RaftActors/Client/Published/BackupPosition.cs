@@ -51,6 +51,12 @@ internal readonly record struct BackupPosition
     /// <summary>True if the member is the stream's leader.</summary>
     public required bool Leads { get; init; }
 
+    /// <summary>
+    /// On a leader, the end of its log when it was elected. An earlier leader may have acknowledged those entries, even if this member has
+    /// not applied them yet.
+    /// </summary>
+    public required LogIndex LastAtElection { get; init; }
+
     /// <summary>True if the state machine takes typed commands; false if it takes bytes.</summary>
     public required bool IsTyped { get; init; }
 

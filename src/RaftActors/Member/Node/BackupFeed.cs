@@ -19,6 +19,9 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
     /// </summary>
     private DateTimeOffset _messageDate;
 
+    /// <summary>The latest term in which the member has led, and the end of its log when it was elected.</summary>
+    private (Term Term, LogIndex Last) _election;
+
     /// <summary>
     /// How many milliseconds after its leader an up-to-date follower may learn of a commit: one election timeout. The backup records it as
     /// the uncertainty of the commit times that a follower has noted.
@@ -41,6 +44,10 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
         }
 
         RaftCore core = node.Core;
+        if (core.Role == Role.Leader && core.Term != _election.Term)
+        {
+            _election = (core.Term, core.LastEntry.Index);
+        }
 
         // A follower that was cut off has a leader before it has the entries. Its row must not say that none were committed meanwhile.
         bool isUpToDate = health.IsUpToDate;
@@ -60,6 +67,7 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
             Term = isUpToDate ? core.Term : Term.Zero,
             KnownUntil = KnownUntil(),
             Leads = core.Role == Role.Leader,
+            LastAtElection = _election.Last,
             IsTyped = machine.Traits.IsTyped,
             Version = features.EffectiveVersion,
         };

@@ -332,8 +332,7 @@ internal sealed class ContinuousBackup
         SeriesWriter writer = await OwnThread.Run(() => ReadFolder(streams, now, isFinal)).ConfigureAwait(false);
         bool isDue = streams.Exists(stream => stream.IsDue(now, isFinal));
         bool beginsSeries = writer.BeginsSeries(now);
-        TimeSpan interval = streams.Exists(stream => stream.IsCopying) ? CopyingInterval : IdleInterval;
-        bool isRegular = _hasFailed || _mustAnswerHold || isFinal || beginsSeries || now - _writtenAt >= interval;
+        bool isRegular = _hasFailed || _mustAnswerHold || isFinal || beginsSeries || now - _writtenAt >= MaxPause(streams);
         if (!isDue && !isRegular && !streams.Exists(stream => stream.HasUrgentChange))
         {
             _health.OnWorked();
@@ -379,6 +378,17 @@ internal sealed class ContinuousBackup
 
         _health.OnWorked();
         return bytes >= Math.Min(maxBytes, MaxStreamBytes);
+    }
+
+    /// <summary>The time after which this node writes a log file even if it has nothing new to save.</summary>
+    private static TimeSpan MaxPause(List<StreamBackups> streams)
+    {
+        if (streams.Exists(static stream => stream.NeedsConfirmation))
+        {
+            return FolderReadInterval;
+        }
+
+        return streams.Exists(static stream => stream.IsCopying) ? CopyingInterval : IdleInterval;
     }
 
     /// <summary>

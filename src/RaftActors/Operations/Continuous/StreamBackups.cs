@@ -92,12 +92,6 @@ internal sealed class StreamBackups(
     private long? _formerSqliteUpTo;
 
     /// <summary>
-    /// The commit index at which this member was first seen to lead in its term. The previous leader may have acknowledged those entries,
-    /// so the folder counts as behind until it has them, even if this member has not applied them yet.
-    /// </summary>
-    private LogIndex _committedAtElection;
-
-    /// <summary>
     /// True once <see cref="UpdateChain"/> has compared this member's log with the backup folder, since the start or
     /// <see cref="ForgetChain"/>. Only before that is the member checked for having started from an old copy of its disk.
     /// </summary>
@@ -140,6 +134,12 @@ internal sealed class StreamBackups(
 
     /// <summary>True if the member was the stream's leader at the last <see cref="RefreshPosition"/>.</summary>
     public bool Leads => _position.Leads;
+
+    /// <summary>
+    /// True if the member leads and has not applied a committed command, as when that hangs. The followers then report that the folder
+    /// lacks the command. Only this node's further log files tell a restore that it was not acknowledged.
+    /// </summary>
+    public bool NeedsConfirmation => Leads && Term > 0 && !IsLockStream && _position.Last < _tail.Marked;
 
     /// <summary>The stream's members as of the last <see cref="RefreshPosition"/>. The retention keeps their nodes' newest files.</summary>
     public IEnumerable<Member> Members => _position.Membership.Members;
@@ -242,12 +242,6 @@ internal sealed class StreamBackups(
             }
 
             ForgetChain();
-        }
-
-        bool hasBecomeLeader = position.Leads && (!_position.Leads || position.Term != _position.Term);
-        if (hasBecomeLeader)
-        {
-            _committedAtElection = _tail.Marked;
         }
 
         _position = position;
@@ -564,7 +558,7 @@ internal sealed class StreamBackups(
     {
         // A leader answers for an entry only when it has applied it, but a follower that is slow to apply must not deny the entry.
         bool follows = Term > 0 && !Leads;
-        LogIndex mayBeAcknowledged = follows ? _tail.Marked : LogIndex.Max(_tail.Position!.Value.Last, _committedAtElection);
+        LogIndex mayBeAcknowledged = follows ? _tail.Marked : LogIndex.Max(_tail.Position!.Value.Last, _position.LastAtElection);
         bool isBehind = !IsLockStream && chain.End < mayBeAcknowledged.Value;
         bool isInDoubt = follows && !isBehind && now > _position.KnownUntil;
         return new StreamRow
