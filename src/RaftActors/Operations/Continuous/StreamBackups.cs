@@ -551,16 +551,19 @@ internal sealed class StreamBackups(
 
     /// <summary>
     /// Builds the row that describes the member and its saved entries in a log file's header. A row that has a term and is not behind
-    /// promises a restore that nothing after those entries has been committed, so a follower that cannot be sure of that leaves the term
-    /// out.
+    /// promises a restore that nothing after those entries has been committed, so a member that cannot be sure of that leaves the term out.
     /// </summary>
     private StreamRow RowWithoutEntries(Chain chain, TimeSpan now)
     {
         // A leader answers for an entry only when it has applied it, but a follower that is slow to apply must not deny the entry.
         bool follows = Term > 0 && !Leads;
-        LogIndex mayBeAcknowledged = follows ? _tail.Marked : LogIndex.Max(_tail.Position!.Value.Last, _position.LastAtElection);
+        LogIndex inherited = LogIndex.Min(_position.LastAtElection, _tail.Marked);
+        LogIndex mayBeAcknowledged = follows ? _tail.Marked : LogIndex.Max(_tail.Position!.Value.Last, inherited);
         bool isBehind = !IsLockStream && chain.End < mayBeAcknowledged.Value;
-        bool isInDoubt = follows && !isBehind && now > _position.KnownUntil;
+
+        // Until a new leader has committed its log, it does not know how much of that its predecessor has acknowledged.
+        bool mayLackCommit = follows ? now > _position.KnownUntil : inherited < _position.LastAtElection;
+        bool isInDoubt = !isBehind && mayLackCommit;
         return new StreamRow
         {
             Key = Key,
