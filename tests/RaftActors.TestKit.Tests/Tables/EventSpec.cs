@@ -62,6 +62,31 @@ public sealed class EventSpec
     }
 
     [Fact]
+    public async Task Member_that_cannot_load_its_state_must_deliver_no_command_without_its_events()
+    {
+        HashSet<NodeId> rolledBack = [];
+        using LocalCluster cluster = Start(4, member => new Bell { StateMachineVersion = rolledBack.Contains(member) ? 0 : 1 });
+        cluster.Propose(cluster.Serving(), new Ring(1));
+        cluster.SnapshotAll();
+        NodeId member = cluster.Follower();
+        rolledBack.Add(member);
+        cluster.Crash(member);
+        cluster.Restart(member);
+        cluster.Pass(1);
+        Assert.Equal(StreamHealth.NeedsUpgrade, cluster.Status(member).Health);
+
+        Task<List<AppliedCommand<IBellCommand>>> delivered =
+            cluster.Typed<IBellCommand>(member).SubscribeAsync(LogIndex.Zero).Take(1).ToListAsync().AsTask();
+        cluster.Pass(1);
+        cluster.Stop(member);
+
+        Assert.Empty(await cluster.FinishAsync(delivered));
+        rolledBack.Clear();
+        cluster.Restart(member);
+        Assert.Equal([new Tolled(1)], Assert.Single(await TakeAsync(cluster, member, LogIndex.Zero, 1)).Events);
+    }
+
+    [Fact]
     public async Task Command_whose_events_are_gone_must_not_be_delivered_without_them()
     {
         using LocalCluster cluster = Start(3, _ => new Bell(), "snapshot-reserved-for-readers = 1MiB", members: 1);

@@ -110,6 +110,12 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     private bool HasRoom => _inFlightEntries < window || (Migration?.Attempt is { } attempt && IsUndecided(attempt));
 
     /// <summary>
+    /// True if the state machine has stopped before its state reached this index. That happens when it cannot load the state with which
+    /// the member has started, although the core counts that state's entries as applied.
+    /// </summary>
+    public bool HasStoppedBefore(LogIndex index) => _stopped?.Applied < index;
+
+    /// <summary>
     /// Queues newly committed entries as one run for each batch, together with the callers that wait for their results. If the state
     /// machine has stopped, those callers are answered at once instead.
     /// </summary>

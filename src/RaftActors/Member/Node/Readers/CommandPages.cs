@@ -194,6 +194,12 @@ internal sealed class CommandPages(
             return false;
         }
 
+        // Only the state says which commands have taken effect, and has their events.
+        if (applying.HasStoppedBefore(core.AppliedIndex))
+        {
+            return false;
+        }
+
         if (request.Content != PageContent.CommandsAndEvents || Readers.EventsAfter is not { } eventsAfter)
         {
             Read(request);
