@@ -148,6 +148,21 @@ public sealed class FileSnapshotStoreSpec : SnapshotStoreContractSpec
         Assert.IsType<LoadSnapshotFailed>(Ask(new LoadSnapshot(Id, SnapshotSelectionCriteria.Latest, long.MaxValue)));
     }
 
+    [Fact]
+    public void Failed_loads_must_not_prevent_the_replacement_of_a_damaged_one()
+    {
+        SnapshotMetadata damaged = Save(1, "damaged");
+        File.WriteAllBytes(Directory.GetFiles(Folder!, "*.snap", SearchOption.AllDirectories).Single(), [1, 2, 3]);
+        for (int i = 0; i < 20; i++)
+        {
+            Assert.IsType<LoadSnapshotFailed>(Ask(new LoadSnapshot(Id, SnapshotSelectionCriteria.Latest, long.MaxValue)));
+        }
+
+        Assert.IsType<DeleteSnapshotSuccess>(Ask(new DeleteSnapshot(damaged)));
+        Save(1, "new");
+        Assert.Equal("new", Load(Id, SnapshotSelectionCriteria.Latest)!.Snapshot);
+    }
+
     // In place: ext4 sends a file that was emptied and written again to the disk at once.
     private static void Overwrite(string path, byte[] bytes)
     {
