@@ -50,7 +50,7 @@ internal sealed class HoldChecks(FeatureContext member) : Feature
         // The others have kept what a reader held before.
         bool isNew = request.Recorded > LogIndex.Zero || !Readers.Positions.TryGetValue(request.Reader, out long before)
             || before > request.Position.Value;
-        NodeId[] asked = isNew && member.Rules.AtEnd.Format > 0 ? [.. member.Peers.WithState] : [member.Self];
+        NodeId[] asked = AudienceOf(request, isNew);
         if (asked.Length == 0)
         {
             member.Answer(request, new HoldAnswer(isNew));
@@ -61,6 +61,16 @@ internal sealed class HoldChecks(FeatureContext member) : Feature
         _open[++_round] = (request, isNew, poll);
         poll.Begin(_round, new HoldPoll(_round, request.Recorded));
         poll.AskAll();
+    }
+
+    private NodeId[] AudienceOf(HoldRequest request, bool isNew)
+    {
+        if (!request.Only.IsNone)
+        {
+            return [request.Only];
+        }
+
+        return isNew && member.Rules.AtEnd.Format > 0 ? [.. member.Peers.WithState] : [member.Self];
     }
 
     /// <summary>Answers the polls whose reader this member now knows. Until then it could still compact what it reports.</summary>

@@ -13,6 +13,9 @@ internal sealed class HoldRequest(string reader, LogIndex position, LogIndex rec
     public LogIndex Position => position;
 
     public LogIndex Recorded => recorded;
+
+    /// <summary>If set, only this member is asked, also for a position that the reader holds already.</summary>
+    public NodeId Only { get; init; }
 }
 
 /// <summary>The answer to a <see cref="HoldRequest"/>.</summary>

@@ -48,6 +48,11 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
             Position = _saved = await FindPositionAsync(cancellationToken).ConfigureAwait(false);
             while (await FollowAsync(cancellationToken).ConfigureAwait(false) is { } gap)
             {
+                if (await TryHandOverAsync(gap, cancellationToken).ConfigureAwait(false))
+                {
+                    return;
+                }
+
                 await RecoverAsync(gap, cancellationToken).ConfigureAwait(false);
             }
         }
@@ -131,6 +136,39 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
 
             await SaveIfDueAsync(cancellation).ConfigureAwait(false);
             await Task.Delay(backoff, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// This member may be the only one that lacks the commands, for instance after damage to a snapshot file. A reader runs on the leader,
+    /// so a voter that still has them takes over. Returns false if there is none.
+    /// </summary>
+    private async Task<bool> TryHandOverAsync(LogCompactedException gap, CancellationToken cancellation)
+    {
+        if (gap.IsOfLostHistory || gap.Earliest <= Position)
+        {
+            return false;
+        }
+
+        StreamMembership members = (await Stream.ProbeAsync(cancellation).ConfigureAwait(false)).Membership;
+        foreach (Member voter in members.Members.Where(member => member.Kind == MemberKind.Voter && member.Id != Stream.NodeId))
+        {
+            if (await Stored.IsReadableOnAsync(voter.Id, Position, cancellation).ConfigureAwait(false))
+            {
+                await HandOverAsync(voter.Id, cancellation).ConfigureAwait(false);
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private async Task HandOverAsync(NodeId voter, CancellationToken cancellation)
+    {
+        LeaderLogLines.ReaderHandsOver(_log, Name, _leader, Position, voter);
+        if (await Stream.TransferLeadershipAsync(voter, null, cancellation).ConfigureAwait(false) is LeadershipNotTransferred refused)
+        {
+            throw new RaftActorsException($"Member {voter} has the commands that this one lacks, but has not taken over: {refused.Reason}");
         }
     }
 

@@ -28,6 +28,11 @@ internal static class LeaderLogLines
             "Stream {StreamName}: reader '{Reader}' has lost the commands after index {Index}, and continues after {Next}.",
             leader.Stream.Definition.Label, reader, from, to);
 
+    public static void ReaderHandsOver(ILoggingAdapter log, string reader, LeaderContext leader, LogIndex position, NodeId successor) =>
+        log.Event(823).Warning(
+            "Stream {StreamName}: this member lacks the commands after index {Index} for reader '{Reader}', so member {Peer} is to lead.",
+            leader.Stream.Definition.Label, position, reader, successor);
+
     public static void IgnoresCancellation(ILoggingAdapter log, string service, LeaderContext leader, TimeSpan time) =>
         log.Event(632).Warning(
             "Stream {StreamName}: the leader service {Service} of term {Term} still runs {Time} after it was cancelled. "

@@ -144,6 +144,31 @@ public sealed class DurableReaderSpec
         await cluster.WarnedAsync("has lost the commands after index");
     }
 
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    public async Task Reader_must_lose_commands_only_if_no_voter_has_them(int compacting, bool getsAll)
+    {
+        await using VirtualHosts cluster =
+            await StartAsync<Skipping>(3, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
+        RaftStream leader = await Elections.LeaderAsync([.. cluster.Running.Select(node => cluster.Notes(node).Stream)]);
+        _broker.IsAway = true;
+        await WriteAsync(cluster, 1, 1);
+        await Poll.UntilAsync(() => _broker.Refused > 0);
+        await WriteAsync(cluster, 1, 50);
+        foreach (int node in cluster.Running.OrderBy(node => node != leader.NodeId.Value).Take(compacting))
+        {
+            await cluster.Notes(node).QueryAsync(new NoteCount());
+            Assert.IsType<SnapshotCompleted>(await cluster.Notes(node).Stream.TakeSnapshotAsync());
+        }
+
+        await WriteAsync(cluster, 1, 1);
+        _broker.IsAway = false;
+
+        await Poll.UntilAsync(() => _broker.Received.Any(r => r.Number == 52));
+        Assert.Equal(getsAll, _broker.Received.Select(r => r.Number).Distinct().SequenceEqual(Enumerable.Range(1, 52)));
+    }
+
     [Fact]
     public void Mistakes_in_the_registration_must_be_refused_at_once()
     {

@@ -25,13 +25,16 @@ public sealed class LogCompactedException : RaftActorsException
         (Position, Earliest) = (position, earliest);
 
     private LogCompactedException(string message, LogIndex position, LogIndex earliest)
-        : base(message) => (Position, Earliest) = (position, earliest);
+        : base(message) => (Position, Earliest, IsOfLostHistory) = (position, earliest, true);
 
     /// <summary>The index up to which the subscription has delivered everything, or after which the log was to be held.</summary>
     public LogIndex Position { get; }
 
     /// <summary>The lowest index after which that member could deliver everything when the exception was thrown.</summary>
     public LogIndex Earliest { get; }
+
+    /// <summary>The position was lost in a restore or a forced recovery, so no other member can continue from it either.</summary>
+    internal bool IsOfLostHistory { get; }
 
     internal static LogCompactedException Lost(LogIndex position, LogIndex next) => new(
         $"Position {position} belongs to a history that was lost in a restore or a forced recovery; the log continues at {next}. "

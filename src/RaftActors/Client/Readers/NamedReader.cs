@@ -49,6 +49,14 @@ internal sealed class NamedReader(RaftStream stream, ObjectCodec codec, string n
         return ((ProposalCommitted)answer).Index;
     }
 
+    /// <summary>True if that member confirms in time that it has the commands after the position.</summary>
+    public Task<bool> IsReadableOnAsync(NodeId member, LogIndex position, CancellationToken cancellation)
+    {
+        HoldRequest request = new(name, position, LogIndex.Zero) { Only = member };
+        PendingFeatureRequest<bool> check = new(request, static (answer, _) => answer is HoldAnswer { Lacking.IsNone: true });
+        return stream.AskAsync(check, stream.Link.Settings.ElectionTimeoutMin, cancellation);
+    }
+
     /// <summary>Returns whether all members had to be asked.</summary>
     private async Task<bool> CheckAsync(LogIndex position, LogIndex recorded, CancellationToken cancellation)
     {
