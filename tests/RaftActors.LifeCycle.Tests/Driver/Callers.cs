@@ -35,6 +35,10 @@ internal sealed partial class Callers(Cluster cluster, Clients clients)
     public static bool IsOnlyBlocked(StreamStatus? status) =>
         status?.HealthReason?.StartsWith("the deployment has not been finalized", StringComparison.Ordinal) == true;
 
+    /// <summary>Without a reserve of entries, a member that lags at all needs a snapshot. Its node is rightly unready meanwhile.</summary>
+    public static bool IsFetchingAnotherStream(string healthReason, params string[] streams) =>
+        Receiving().Matches(healthReason).Select(match => match.Groups["stream"].Value).Except(streams.Select(IAppClient.FullNameOf)).Any();
+
     /// <summary>Opening a session is a second write, which counts when all disks or links are slow.</summary>
     public static TimeSpan TimeoutFor(Damage damage) => damage.SlowsAll ? 2 * Timeout : Timeout;
 
@@ -109,8 +113,6 @@ internal sealed partial class Callers(Cluster cluster, Clients clients)
     private async Task ProbeAsync(CallerModel model, ServiceNode node, string[] called)
     {
         (HealthStatus readiness, bool isLive, string reason) = await HealthOfAsync(node);
-        IEnumerable<string> receiving = Receiving().Matches(reason).Select(match => match.Groups["stream"].Value);
-        bool isOtherBehind = receiving.Except(called.Select(IAppClient.FullNameOf)).Any();
-        model.VerifyHealth(node.Id, Now, readiness, isLive, reason, isOtherBehind);
+        model.VerifyHealth(node.Id, Now, readiness, isLive, reason, IsFetchingAnotherStream(reason, called));
     }
 }

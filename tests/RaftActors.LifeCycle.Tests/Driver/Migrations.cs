@@ -88,7 +88,8 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
         (IAppStream? orders, int least) = (await node.Client.FindAsync(IAppClient.Orders), cluster.Model.Orders.MinCount);
         cluster.Model.Orders.Read(await orders!.QueryAsync(clients.Query).WaitAsync(TimeSpan.FromSeconds(1)), least);
         (HealthStatus readiness, bool isLive, string reason) = await Callers.HealthOfAsync(node);
-        ThrowUnless(isLive && readiness == HealthStatus.Degraded, "wrong health during a migration", () => $"{node}: {reason}");
+        bool isAsExpected = readiness == HealthStatus.Degraded || Callers.IsFetchingAnotherStream(reason, IAppClient.Orders);
+        ThrowUnless(isLive && isAsExpected, "wrong health during a migration", () => $"{node}: {reason}");
     }
 
     private async Task<Build> DeployAsync(Action<Stalls> migration)
