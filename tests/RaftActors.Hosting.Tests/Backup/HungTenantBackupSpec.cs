@@ -1,11 +1,12 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
 using static RaftActors.Hosting.Tests.Backup.BackedUpBank;
 
 namespace RaftActors.Hosting.Tests.Backup;
 
-/// <summary>A command that hangs was never acknowledged, so the backups lack nothing while it hangs.</summary>
+/// <summary>The backups of a tenant whose command or query never returns.</summary>
 [Collection(VirtualTime.Name)]
 public sealed class HungTenantBackupSpec
 {
@@ -33,8 +34,33 @@ public sealed class HungTenantBackupSpec
         Assert.Equal((balance, "hung=1"), (await bank.BalanceAsync(), await bank.TenantsAsync()));
     }
 
+    [Fact]
+    public async Task A_query_that_hangs_on_the_leader_must_not_delay_a_whole_backup()
+    {
+        TaskCompletionSource released = new();
+        await using BackedUpBank bank = new(retention: "8min");
+        bank.AddCatalog = services => services.AddSingleton(released).AddRaftCatalog<HangingAccount, Deposit>("accounts");
+        await bank.StartAsync();
+        await bank.DepositAsync(1, "hung");
+        StreamId id = (await bank.Hosts.Catalog(1).GetAsync("hung")).Id;
+        int leader = bank.Hosts.Running.Single(node => RaftStreams.Get(bank.Hosts.System(node)).GetStream(id).LeadingTerm != Term.Zero);
+        CatalogStream<Deposit> tenant = await bank.Hosts.Catalog(leader).GetAsync("hung");
+
+        // A whole backup is due after a quarter of the retention.
+        await WaitAsync(100);
+        await Assert.ThrowsAsync<QueryFailedException>(() => tenant.QueryAsync(new EndlessReport()));
+        Assert.Empty(bank.Files($"{id}-*.zst"));
+        await WaitAsync(40);
+
+        string[] wholes = bank.Files($"{id}-*.zst");
+        released.SetResult();
+        Assert.NotEmpty(wholes);
+    }
+
+    private sealed record EndlessReport : IQuery<long>;
+
     private sealed class HangingAccount(TaskCompletionSource released)
-        : IStateMachine<Deposit>, IApply<Deposit, long>, IAnswer<Balance, long>
+        : IStateMachine<Deposit>, IApply<Deposit, long>, IAnswer<Balance, long>, IAnswer<EndlessReport, long>
     {
         private long _balance;
 
@@ -49,5 +75,11 @@ public sealed class HungTenantBackupSpec
         }
 
         public long Answer(Balance query) => _balance;
+
+        public long Answer(EndlessReport query)
+        {
+            released.Task.Wait();
+            return _balance;
+        }
     }
 }

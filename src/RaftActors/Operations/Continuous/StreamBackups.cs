@@ -191,7 +191,7 @@ internal sealed class StreamBackups(
             }
 
             bool hasGainedOrLostWhole = (_lastRow.Chain.Whole is null) != (_chain.Whole is null);
-            return _lastRow.IsCopying != IsCopying || hasGainedOrLostWhole || _lastRow.Chain.Start != _chain.Start;
+            return _lastRow.IsCopying != AnnouncesClaim || hasGainedOrLostWhole || _lastRow.Chain.Start != _chain.Start;
         }
     }
 
@@ -206,6 +206,12 @@ internal sealed class StreamBackups(
     /// restored.
     /// </summary>
     public bool LacksWhole => _lacksWholeSince is not null;
+
+    /// <summary>
+    /// A query that hangs keeps only this member from taking the whole backup that it has claimed. Its rows then omit the claim, so that
+    /// another member takes it.
+    /// </summary>
+    private bool AnnouncesClaim => IsCopying && stream.Link.CurrentCall is not { Kind: MachineCallKind.Query, IsHung: true };
 
     /// <summary>
     /// True for the stream of the distributed locks, whose entries are saved late because a restore ends all leases anyway.
@@ -579,7 +585,7 @@ internal sealed class StreamBackups(
             Term = isInDoubt ? 0 : Term,
             Slack = follows ? BackupFeed.FollowerSlack(stream.Link.Settings) : 0,
             BehindSince = isBehind ? _tail.MarksOf(chain.End, chain.End + 1)[0].After : null,
-            IsCopying = IsCopying,
+            IsCopying = AnnouncesClaim,
         };
     }
 
