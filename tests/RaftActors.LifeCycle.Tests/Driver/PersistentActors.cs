@@ -99,7 +99,10 @@ internal sealed class PersistentActors(Cluster cluster)
         try
         {
             RaftReadJournal journal = process.System.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
-            return await node.CallAsync(_ => query(journal).RunWith(Sink.Seq<T>(), process.System.Materializer()));
+            Task<IImmutableList<T>> all = node.CallAsync(_ => query(journal).RunWith(Sink.Seq<T>(), process.System.Materializer()));
+
+            // A live query waits through any outage, and an isolation may last until the callers have ended.
+            return await (node.IsIsolated ? all.WaitAsync(Cluster.Patience / 3) : all);
         }
         catch (Exception e) when (process.IsEnding)
         {
