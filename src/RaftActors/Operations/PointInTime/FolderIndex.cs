@@ -16,23 +16,27 @@ internal sealed class FolderIndex
     private const long MaxRollingRestore = 15 * 60_000;
 
     /// <summary>
-    /// Groups the node folders by the cluster that wrote them, and makes a history (the backups of one cluster) of each group. Folders in
-    /// which no log file describes a stream are left out.
+    /// Groups the node folders by the cluster that wrote them, and makes a history (the backups of one cluster) of each group. A folder
+    /// in which no log file describes a stream adds its whole backups to the clusters that name it: those of a removed node may be needed
+    /// long after its log files have expired.
     /// </summary>
     private FolderIndex(List<NodeFiles> nodes)
     {
         List<List<NodeFiles>> clusters = [];
-        foreach (NodeFiles node in nodes.Where(static node => node.Streams.Values.Any(static stream => stream.Row is not null)))
+        foreach (NodeFiles node in nodes.Where(static node => node.HasRows))
         {
             List<List<NodeFiles>> linked = clusters.FindAll(cluster => cluster.Exists(other => AreOneCluster(node, other)));
             clusters.RemoveAll(linked.Contains);
             clusters.Add([node, .. linked.SelectMany(static cluster => cluster)]);
         }
 
-        List<History> histories = clusters.ConvertAll(static cluster => new History([.. cluster]));
+        List<NodeFiles> withOnlyWholes = nodes.FindAll(static node => !node.HasRows && node.Streams.Count > 0);
+        List<History> histories = clusters.ConvertAll(cluster => new History([.. cluster, .. withOnlyWholes.Where(IsNamedBy(cluster))]));
         histories.ForEach(history => histories.ForEach(history.StartAfterIfContinues));
         Histories = [.. histories.OrderBy(static history => history.Started)];
         Damage = [.. nodes.SelectMany(static node => node.Damage)];
+
+        static Func<NodeFiles, bool> IsNamedBy(List<NodeFiles> cluster) => folder => cluster.Exists(node => node.Names(folder.Name));
     }
 
     /// <summary>The history of each cluster that has written to the folders, oldest first.</summary>

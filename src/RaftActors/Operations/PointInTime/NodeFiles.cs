@@ -75,6 +75,14 @@ internal sealed class NodeFiles(string folder)
     /// <summary>The shortest retention that any of the node's log files reports, in milliseconds.</summary>
     public long Retention { get; private set; } = long.MaxValue;
 
+    /// <summary>True if a log file of the node describes a stream.</summary>
+    public bool HasRows => Streams.Values.Any(static stream => stream.Row is not null);
+
+    /// <summary>True if this node's log files list another node's folder as a peer, or build on a whole backup in it.</summary>
+    public bool Names(string other) => Peers.Contains(other)
+        || Streams.Values.SelectMany(static stream => stream.ReferencedWholes.Keys)
+            .Any(whole => whole.File?.StartsWith($"{other}/", StringComparison.Ordinal) == true);
+
     /// <summary>Reads the headers of all the node's log files in order, and lists its whole backups.</summary>
     /// <param name="onSeries">Called before each series with its number of files, for progress and cancellation.</param>
     /// <param name="usesSummaries">False to read each header from its own file, which finds more damage.</param>

@@ -114,6 +114,20 @@ public sealed class FolderHistorySpec : IDisposable
         Assert.Contains("--history", Assert.Throws<BackupException>(() => index.Choose(new())).Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_whole_backup_of_a_removed_node_must_be_found_after_its_log_files_have_expired()
+    {
+        string file = $"{Lost}/{FolderLayout.Wholes}/{FolderLayout.NewWhole(Early.Key, 5, 20_000)}";
+        Directory.CreateDirectory(Path.GetDirectoryName(_folder.File(file))!);
+        await File.WriteAllBytesAsync(_folder.File(file), []);
+        Write(Survivor, (700, [Early with { Chain = new(5, 5, new(5, 20_000, 0, 0, file), 0), Term = 1 }]), (800, []));
+
+        History history = Assert.Single((await ReadIndexAsync()).Histories);
+
+        Assert.Equal(Survivor, history.Name);
+        Assert.Equal([(700_000L, 800_000L)], history.Periods(new()));
+    }
+
     private static StreamRow Row(uint id, string name) => new() { Key = new(id, 1, 0), Chain = new(0, 0, null, 0), Name = name };
 
     private static string[] NamesAt(History history, int second) => [.. history.At(second * 1000L).Select(stream => stream.Label)];
