@@ -62,7 +62,9 @@ internal sealed partial class MomentRestores(
         await EventLoop.DelayAsync(cluster.Random.NextDouble() * 5);
         _skipped = [];
         DateTimeOffset? moment = pick >= 96 ? null : await DrawMomentAsync();
-        _killedAt = Now;
+
+        // If a fault has killed the last node already, the ten seconds of writes that may be lost have ended then.
+        _killedAt = cluster.Running.Any() ? Now : Past.LastStop;
         await Task.WhenAll(cluster.Nodes.ToArray().Select(node => node.StopAsync(kill: true)));
         await clients.PauseAsync();
         Point point = await FindAsync(moment, await Folder.VerifyAsync());

@@ -18,13 +18,22 @@ internal sealed class Past
     /// <summary>The most by which a node's date has been wrong.</summary>
     public TimeSpan ClockError { get; private set; }
 
+    /// <summary>When a node has last stopped, or was killed.</summary>
+    public DateTimeOffset LastStop { get; private set; }
+
     private static DateTimeOffset Now => DateTimeOffset.UtcNow;
 
     public void OnHistory(ServiceModel model) => Histories.Add(new History(Now, model));
 
     public void OnStepEnded(Procedure procedure, Build finalized) => Histories[^1].Steps.Add((Now, procedure, finalized));
 
-    /// <summary>A node has stopped, or a fault begins that lasts so long.</summary>
+    public void OnNodeStopped()
+    {
+        OnFault(0);
+        LastStop = Now;
+    }
+
+    /// <summary>A fault begins that lasts so long.</summary>
     public void OnFault(double seconds) => _faults.Add((Now, Now.AddSeconds(seconds)));
 
     public void OnFolderFault(double seconds)

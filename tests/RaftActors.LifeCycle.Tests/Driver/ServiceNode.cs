@@ -244,7 +244,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             cluster.Incidents.OnLeadersLost(Led);
         }
 
-        cluster.Past.OnFault(0);
+        cluster.Past.OnNodeStopped();
         (_host, Kills) = (null, kill ? Kills + 1 : 0);
         if (!kill)
         {
