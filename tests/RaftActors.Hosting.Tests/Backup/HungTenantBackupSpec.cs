@@ -50,7 +50,9 @@ public sealed class HungTenantBackupSpec
         await WaitAsync(100);
         await Assert.ThrowsAsync<QueryFailedException>(() => tenant.QueryAsync(new EndlessReport()));
         Assert.Empty(bank.Files($"{id}-*.zst"));
-        await WaitAsync(40);
+
+        // The leader's own attempt would time out only at about this time.
+        await WaitAsync(24);
 
         string[] wholes = bank.Files($"{id}-*.zst");
         released.SetResult();
@@ -60,7 +62,7 @@ public sealed class HungTenantBackupSpec
     private sealed record EndlessReport : IQuery<long>;
 
     private sealed class HangingAccount(TaskCompletionSource released)
-        : IStateMachine<Deposit>, IApply<Deposit, long>, IAnswer<Balance, long>, IAnswer<EndlessReport, long>
+        : IStateMachine<Deposit>, IApply<Deposit, long>, IAnswer<Balance, long>, IAnswer<EndlessReport, long>, ISnapshotOf<long>
     {
         private long _balance;
 
@@ -81,5 +83,9 @@ public sealed class HungTenantBackupSpec
             released.Task.Wait();
             return _balance;
         }
+
+        public long Save() => _balance;
+
+        public void Load(long state) => _balance = state;
     }
 }

@@ -77,9 +77,13 @@ public sealed class EventSpec
 
         Task<List<AppliedCommand<IBellCommand>>> delivered =
             cluster.Typed<IBellCommand>(member).SubscribeAsync(LogIndex.Zero).Take(1).ToListAsync().AsTask();
-        cluster.Pass(1);
-        cluster.Stop(member);
+        for (int step = 0; step < 50; step++)
+        {
+            cluster.Pass(0.02);
+            await Task.WhenAny(delivered, Task.Delay(5));
+        }
 
+        cluster.Stop(member);
         Assert.Empty(await cluster.FinishAsync(delivered));
         rolledBack.Clear();
         cluster.Restart(member);
