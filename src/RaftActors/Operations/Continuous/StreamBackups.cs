@@ -530,7 +530,9 @@ internal sealed class StreamBackups(
             IsCopying = true;
         }
 
-        bool HasClaimed(NodeRows node) => node.Node != stream.NodeId && node.Rows.GetValueOrDefault(Key) is { IsCopying: true }
+        // A node that was removed from the stream will never complete its claim.
+        bool HasClaimed(NodeRows node) => node.Node != stream.NodeId && _position.Membership.Find(node.Node) is not null
+            && node.Rows.GetValueOrDefault(Key) is { IsCopying: true }
             && Math.Abs(date - node.Last!.Time) < CopyingClaimTimeout.TotalMilliseconds;
     }
 
