@@ -16,7 +16,7 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
         new(Accident.Stop, [4.5]),
         new(Accident.Compaction, [3.5, 6]) { HasPlainCalls = true, ResetsLinks = true },
         new(Accident.Expiry, [7, 12]),
-        new(Accident.Overload, [4, 7]) { HasPlainCalls = true },
+        new(Accident.Overload, [4, 7]) { HasPlainCalls = true, Calls = [12, 24] },
         new(Accident.NewTerm, [1.5]) { HasPlainCalls = true, HoldsCommands = true },
         new(Accident.Election, [4, 7]) { HasPlainCalls = true, HoldsCommands = true, ResetsLinks = true, Calls = [1, 1, 2] },
     ];
@@ -69,9 +69,24 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
                 string name = cluster.VictimOf(accident == Accident.Overload ? 1 : round);
                 await clients.WriteAsync(name);
                 ServiceNode node = await cluster.MemberAsync(name, accident == Accident.Election ? 0 : cluster.OneOf(0, 2, 2, 2));
-                await (accident == Accident.Overload ? node.RestartAsync(kill: false) : Task.CompletedTask);
-                await Cluster.RetryAsync("a stream answers no query", () => clients.CallOnceAsync(node, name, kind: null));
-                await LoseAnswersAsync(node, name, script);
+                await PrepareAndLoseAnswersAsync(node, name, script);
+            }
+        }
+    }
+
+    /// <summary>
+    /// The accidents of a client, on a node without a replica of the tenant. A local member would repeat the commands in doubt by itself.
+    /// </summary>
+    public async Task InjectWithoutReplicaAsync(int rounds)
+    {
+        for (int round = 0; round < rounds; round++)
+        {
+            foreach (Script script in Scripts.Where(script => script.Accident is Accident.Stop or Accident.Overload))
+            {
+                string name = cluster.VictimOf(1);
+                await clients.WriteAsync(name);
+                IEnumerable<ServiceNode> members = (await cluster.MembersAsync(IAppClient.FullNameOf(name))).Select(member => member.Node);
+                await PrepareAndLoseAnswersAsync(cluster.Running.Except(members).FirstOrDefault() ?? cluster.AnyNode(), name, script);
             }
         }
     }
@@ -97,6 +112,13 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
         await calls;
     }
 
+    private async Task PrepareAndLoseAnswersAsync(ServiceNode node, string name, Script script)
+    {
+        await (script.Accident == Accident.Overload ? node.RestartAsync(kill: false) : Task.CompletedTask);
+        await Cluster.RetryAsync("a stream answers no query", () => clients.CallOnceAsync(node, name, kind: null));
+        await LoseAnswersAsync(node, name, script);
+    }
+
     private async Task LoseAnswersAsync(ServiceNode node, string name, Script script)
     {
         ServiceNode[] others = [.. cluster.Running.Where(other => other != node)];
@@ -116,7 +138,8 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
         await EventLoop.DelayAsync(0.03 + cluster.UpTo(0.3));
 
         // What a cut has held back arrives late, unless the connections break first.
-        if (script.ResetsLinks || (!script.HoldsCommands && cluster.Random.Next(3) > 0))
+        // A node that stops keeps them, so that its callers are not yet in doubt when it does.
+        if (script.ResetsLinks || (!script.HoldsCommands && script.Accident != Accident.Stop && cluster.Random.Next(3) > 0))
         {
             cluster.Network.Reset(node.Machine!);
         }

@@ -210,9 +210,11 @@ internal sealed class Life
     /// <summary>Without the steady load, which would open sessions on every node and take the time of the step.</summary>
     private async Task LoseAnswersAsync(int pick)
     {
-        await _nodes.GrowAndSettleAsync(3);
+        // A tenant has three replicas, so one of four nodes has none.
+        await _nodes.GrowAndSettleAsync(4);
         await _clients.PauseAsync();
-        await (_cluster.Turmoil = _faults.Doubts.InjectEachAsync(rounds: 2 + (pick % 2)));
+        await (_cluster.Turmoil = _faults.Doubts.InjectEachAsync(rounds: 1 + (pick % 2)));
+        await (_cluster.Turmoil = _faults.Doubts.InjectWithoutReplicaAsync(rounds: 3));
     }
 
     private async Task MisconfigureAsync(int pick)

@@ -34,8 +34,8 @@ internal sealed partial class MomentRestores(
     private readonly HashSet<string> _restoredTimes = [];
     private DateTimeOffset _killedAt;
 
-    // The indexes of the commands that the folder has listed as skipped for this restore.
-    private long[] _skipped = [];
+    // The commands that the folder has listed as skipped for this restore.
+    private SkippedCommand[] _skipped = [];
 
     private static DateTimeOffset Now => DateTimeOffset.UtcNow;
 
@@ -60,13 +60,14 @@ internal sealed partial class MomentRestores(
     public async Task RestoreAsync(int pick)
     {
         await EventLoop.DelayAsync(cluster.Random.NextDouble() * 5);
-        _skipped = [];
-        DateTimeOffset? moment = pick >= 96 ? null : await DrawMomentAsync();
+        _skipped = await ListSkippedAsync(Later(Past.Histories[^1].From, Now - Folder.Retention));
+        DateTimeOffset? moment = pick >= 96 ? null : DrawMoment();
 
         // If a fault has killed the last node already, the ten seconds of writes that may be lost have ended then.
         _killedAt = cluster.Running.Any() ? Now : Past.LastStop;
         await Task.WhenAll(cluster.Nodes.ToArray().Select(node => node.StopAsync(kill: true)));
         await clients.PauseAsync();
+        await VerifyDecisionsAsync();
         Point point = await FindAsync(moment, await Folder.VerifyAsync());
         Build build = point.History.BuildAt((point.Moment ?? Now) + Past.ClockError);
         cluster.ReplaceNodes(pick, build);
@@ -92,7 +93,7 @@ internal sealed partial class MomentRestores(
                 isDone: result => Task.FromResult(result.Output.Contains("is not empty", StringComparison.Ordinal))));
         }
 
-        cluster.Bookings.Skipped.UnionWith(point.History == Past.Histories[^2] ? _skipped : []);
+        cluster.Bookings.Skipped.UnionWith(point.History == Past.Histories[^2] ? _skipped.Select(command => command.Index) : []);
         await Task.WhenAll(cluster.Nodes.Select(node => node.StartAsync()));
         await EventLoop.DelayAsync(_skipped is [] ? 0 : 3);
         cluster.Bookings.Skipped.Clear();
@@ -118,12 +119,12 @@ internal sealed partial class MomentRestores(
     private static partial Regex OfferedHistory();
 
     /// <summary>Null for the newest state.</summary>
-    private async Task<DateTimeOffset?> DrawMomentAsync()
+    private DateTimeOffset? DrawMoment()
     {
         // With wrong dates, a time does not tell the history.
         DateTimeOffset first = Later(Past.Histories[HasWrongDates ? ^1 : 0].From, Now - (Folder.Retention * cluster.OneOf(1, 1, 1, 2)));
         int kind = cluster.Random.Next(8);
-        DateTimeOffset[] skipped = kind < 5 ? await SkippedAsync(Later(first, Past.Histories[^1].From)) : [];
+        DateTimeOffset[] skipped = kind < 4 ? [.. _skipped.Select(command => command.Time).Where(time => time >= first)] : [];
         DateTimeOffset[] logged = [.. cluster.Trace.Times.Select(time => Now - cluster.Trace.Elapsed + time).Where(time => time >= first)];
         DateTimeOffset moment = kind switch
         {
@@ -141,16 +142,44 @@ internal sealed partial class MomentRestores(
         return history.Has(Procedure.RepairJournal, from, until) || isAmbiguous ? null : moment;
     }
 
-    /// <summary>When the commands were committed that the folder lists as skipped.</summary>
-    private async Task<DateTimeOffset[]> SkippedAsync(DateTimeOffset from)
+    /// <summary>The commands since this time that the folder lists as skipped.</summary>
+    private async Task<SkippedCommand[]> ListSkippedAsync(DateTimeOffset from)
     {
         TimeSpan half = (Now - from) / 2;
         Tool.Result list = await _reader.RunAsync(
             ["backup", "--list", Folder.Root, "--around", Text(from + half), "--seconds", $"{(int)half.TotalSeconds + 1}", "--json"]);
         ThrowUnless(list.ExitCode == 0 || HasWrongDates || Past.HasFolderFault(from, Now), "backup fails", () => list.Output);
-        JsonNode[] lines = [.. LinesOf(list).Where(line => ((string)line["command"]!).StartsWith("(skipped)", StringComparison.Ordinal))];
-        _skipped = [.. lines.Select(line => (long)line["index"]!)];
-        return [.. lines.Select(line => Parse((string?)line["time"])).Where(time => time >= from && time <= Now)];
+        return
+        [
+            .. LinesOf(list).Where(line => ((string)line["command"]!).StartsWith("(skipped)", StringComparison.Ordinal))
+                .Select(SkippedCommand.Of).Where(command => command.Time >= from && command.Time <= Now),
+        ];
+    }
+
+    /// <summary>
+    /// Tries restores to the moments of some skipped commands. The decision to skip one must be restored with it, although it was made
+    /// later, so no restored log may end with such a command.
+    /// </summary>
+    private async Task VerifyDecisionsAsync()
+    {
+        foreach (SkippedCommand command in cluster.Shuffled(_skipped).Take(HasWrongDates ? 0 : 4))
+        {
+            Tool.Result result = await TryRestoreAsync($" --until {Text(command.Time)}");
+            bool endsWithIt = result.ExitCode == 0
+                && LinesOf(result).Select(Cut.Of).Any(cut => cut.Name == command.Stream && cut.Last == command.Index);
+            ThrowUnless(!endsWithIt, "a skipped command is restored", () => $"{command} has no decision after it");
+        }
+    }
+
+    /// <summary>Restores the folder for a cluster of one node, which gets every stream and never starts.</summary>
+    private Task<Tool.Result> TryRestoreAsync(string options)
+    {
+        ServiceNode[] nodes = [.. cluster.Nodes];
+        cluster.Nodes.Clear();
+        ServiceNode trial = new(cluster, 1, "trial.invalid:4251", deployments.Finalized);
+        Task<Tool.Result> run = _reader.RunAsync($"restore --from {Folder.Root}{options}".Split(' '), trial);
+        cluster.Nodes.AddRange(nodes);
+        return run;
     }
 
     private DateTimeOffset EndOf(Past.History history) =>
@@ -195,16 +224,7 @@ internal sealed partial class MomentRestores(
 
         string OptionsFor(DateTimeOffset? until) => until is { } time ? $"{history} --until {Text(time)}" : history;
 
-        // A cluster of one node gets every stream.
-        Task<Tool.Result> TryAsync(DateTimeOffset? until)
-        {
-            ServiceNode[] nodes = [.. cluster.Nodes];
-            cluster.Nodes.Clear();
-            ServiceNode trial = new(cluster, 1, "trial.invalid:4251", deployments.Finalized);
-            Task<Tool.Result> run = _reader.RunAsync($"restore --from {Folder.Root}{OptionsFor(until)}".Split(' '), trial);
-            cluster.Nodes.AddRange(nodes);
-            return run;
-        }
+        Task<Tool.Result> TryAsync(DateTimeOffset? until) => TryRestoreAsync(OptionsFor(until));
     }
 
     private bool MayBeRefused(DateTimeOffset? moment, DateTimeOffset[] nearest)
@@ -267,6 +287,12 @@ internal sealed partial class MomentRestores(
 
     /// <summary>A state that the tool restores, with the options that choose it. The newest has no moment.</summary>
     private sealed record Point(Past.History History, DateTimeOffset? Moment, DateTimeOffset Promised, string Options, Cut[] Streams);
+
+    /// <summary>A command that the folder lists as skipped, with the time of its commit.</summary>
+    private sealed record SkippedCommand(string Stream, long Index, DateTimeOffset Time)
+    {
+        public static SkippedCommand Of(JsonNode line) => new((string)line["stream"]!, (long)line["index"]!, Parse((string?)line["time"]));
+    }
 
     /// <summary>What the tool says about one restored stream.</summary>
     private sealed record Cut(StreamId Id, string Name, long Last, DateTimeOffset CompleteUntil)

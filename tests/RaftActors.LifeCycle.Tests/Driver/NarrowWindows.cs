@@ -11,6 +11,8 @@ internal sealed class NarrowWindows(Cluster cluster)
 {
     private const int OneKindIn = 10;
 
+    private const string StartOfReader = "DurableReader`1.<FindPositionAsync>";
+
     // A fault strikes at the first message of a kind with this chance, at the second with half of it, and so on.
     private const double ChanceOfFirst = 0.4;
 
@@ -19,6 +21,8 @@ internal sealed class NarrowWindows(Cluster cluster)
 
     // Chooses the kinds that are held back. Null while none is.
     private int? _choice;
+
+    private TimeSpan _readersHeldUntil;
 
     // A process that pauses for long may run an actor beside its successor, against which only the fencing token protects.
     private double LongestHold => cluster.Plan.IsSharded ? 0.3 : 4;
@@ -53,10 +57,28 @@ internal sealed class NarrowWindows(Cluster cluster)
     public async Task HoldBackAsync(Task faults)
     {
         (_choice, cluster.Incidents.HasLostContact) = (cluster.Random.Next(), true);
-        EventLoop.Current.HoldContinuation = method => KindOf(method) is { IsOfProduct: true } kind ? HoldOf(kind) : default;
+        EventLoop.Current.HoldContinuation = HoldOf;
         await Task.WhenAny(Task.WhenAll(faults, EventLoop.DelayAsync(6)));
-        (_choice, EventLoop.Current.HoldContinuation) = (null, null);
+        _choice = null;
         await EventLoop.DelayAsync(Math.Max(0, (_kinds.Values.Max(kind => kind.HeldUntil) - EventLoop.Current.Now).TotalSeconds));
+    }
+
+    /// <summary>A durable reader that starts within this time stores its first position only afterwards.</summary>
+    public void HoldBackReaders(double seconds)
+    {
+        _readersHeldUntil = EventLoop.Current.Now + TimeSpan.FromSeconds(seconds);
+        EventLoop.Current.HoldContinuation = HoldOf;
+    }
+
+    private TimeSpan HoldOf(Type method)
+    {
+        TimeSpan readersWait = _readersHeldUntil - EventLoop.Current.Now;
+        if (readersWait > TimeSpan.Zero && KindOf(method).Name == StartOfReader)
+        {
+            return readersWait;
+        }
+
+        return _choice is not null && KindOf(method) is { IsOfProduct: true } kind ? HoldOf(kind) : default;
     }
 
     private Kind KindOf(Type type) => _kinds.TryGetValue(type, out Kind? known) ? known : _kinds[type] = new Kind(type);

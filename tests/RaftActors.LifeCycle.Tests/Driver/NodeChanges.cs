@@ -70,15 +70,20 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     {
         cluster.Nodes.Remove(node);
         Tool.Result result;
+        string command;
         do
         {
+            // A command that has stopped a stream cannot be skipped while the node is a member. So it leaves that stream first.
+            string ofStoppedStream = cluster.Incidents.HasFatalCommand ? "|members remove .*--stream" : "";
+            command = (await _advice.AskAsync($"members remove .*--all-streams|nodes drain{ofStoppedStream}", [node]))!;
+
             // While a fault keeps the tenants from reporting, the advice cannot know that a drain would leave too few nodes.
             bool mayBeMisled = cluster.Turmoil is { IsCompleted: false };
             result = await tool.DoAsync(
-                (await _advice.AskAsync("members remove .*--all-streams|nodes drain", [node]))!,
+                command,
                 isDone: refusal => Task.FromResult(mayBeMisled && refusal.Output.Contains("would remain", StringComparison.Ordinal)));
         }
-        while (result.ExitCode != 0);
+        while (result.ExitCode != 0 || command.Contains("--stream ", StringComparison.Ordinal));
         await node.StopAsync(kill: false);
         await AddAsync(cluster.NewNode(node.Id, deployments.ForNodeBeside(cluster.Nodes), node.Address));
     }

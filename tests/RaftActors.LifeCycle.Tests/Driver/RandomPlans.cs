@@ -71,10 +71,12 @@ internal static class RandomPlans
             drawn.InsertRange(0, WithSequel(any).Prepend(repair).Select(calm => new Step(calm, random.Next(120), Disturbance.None)));
         }
 
-        // The callers of the other scripts do not allow tiny limits.
-        if (drawn.TrueForAll(step => step.Procedure <= Procedure.Storm) && OneOf(SpecialtiesOf(plan)) is { } extra && Fits(extra, plan))
+        drawn.InsertRange(0, DrawSpecialties(plan, random).Select(OnAllNodes));
+
+        // It needs tiny limits, which the callers of the other scripts do not allow.
+        if (drawn.TrueForAll(step => step.Procedure <= Procedure.Storm) && Fits(Procedure.LoseAnswers, plan) && random.Next(3) > 0)
         {
-            drawn.Insert(0, new Step(extra, 60 + random.Next(60), Disturbance.None));
+            drawn.Insert(0, OnAllNodes(Procedure.LoseAnswers));
         }
 
         plan = plan with { Steps = [.. drawn] };
@@ -90,6 +92,9 @@ internal static class RandomPlans
         T OneOf<T>(params T[] choices) => choices[random.Next(choices.Length)];
 
         Setup OneIn(int lives, Setup word) => random.Next(lives) == 0 ? word : Setup.None;
+
+        // From a pick of 60 on, a deployment reaches all nodes.
+        Step OnAllNodes(Procedure procedure) => new(procedure, 60 + random.Next(60), Disturbance.None);
 
         // What shows whether the procedure has kept its promise.
         Procedure[] WithSequel(Procedure procedure) => procedure switch
@@ -111,13 +116,15 @@ internal static class RandomPlans
             return new(seed, nodes, random.Next(3) == 0, OneOf(7, 25, 60, 100_000, Plan.ByDefault), setup | (isLong ? 0 : Setup.Brief), []);
         }
 
-        // The same life with a folder, which it restores at its end. One in five skips a command before, and one in five restores twice.
+        // The same life with a folder, which it restores at its end. Before that, two in five have commands skipped by an operator, and two
+        // in five by the runtime. One in five restores twice.
         Plan WithBackups()
         {
             Step[] again = random.Next(5) == 0 ? [DrawStep(OneOf(possible)), DrawStep(Procedure.RestoreMoment)] : [];
             Disturbance fault = OneOf(Disturbance.None, Disturbance.FolderFault);
-            Step[] skip = random.Next(5) == 0 ? [new Step(Procedure.Skip, random.Next(120), Disturbance.None)] : [];
-            Step[] steps = [.. plan.Steps, .. skip, DrawStep(Procedure.RestoreMoment), .. again];
+            Step[] skip = random.Next(5) < 2 ? [new Step(Procedure.Skip, random.Next(120), Disturbance.None)] : [];
+            Step[] bad = random.Next(5) < 2 ? [new Step(Procedure.Wait, 0, Disturbance.BadCommands)] : [];
+            Step[] steps = [.. plan.Steps, .. skip, .. bad, DrawStep(Procedure.RestoreMoment), .. again];
             steps = Array.ConvertAll(steps, step => step with { Disturbance = step.Disturbance | (fault & AllowedIn(step.Procedure)) });
 
             // Only a restore without faults can use the setting.
@@ -196,16 +203,35 @@ internal static class RandomPlans
         _ => true,
     };
 
-    /// <summary>Some procedures reach their hardest case with one kind of service only. Such a service often begins with one.</summary>
-    private static Procedure?[] SpecialtiesOf(Plan plan) => plan.App.State switch
+    /// <summary>
+    /// Some procedures reach their hardest case with one kind of service only, so such a service often begins with them. Each occurs in
+    /// about one life of ten, which is enough for ten minutes of lives to meet it.
+    /// </summary>
+    private static List<Procedure> DrawSpecialties(Plan plan, Random random)
     {
-        // Without snapshots and migrations, nothing else stops a wrong build.
-        StateKind.Bare => [Procedure.DeployBrokenBuild, Procedure.Misconfigure],
-        StateKind.Saved when !plan.IsManual =>
-            [Procedure.LoseAnswers, Procedure.DeployMove, Procedure.DeployMove, Procedure.FailMigration, Procedure.FailMigration],
-        StateKind.Streamed => [Procedure.LoseAnswers, Procedure.FillKeys, null],
-        _ => [Procedure.LoseAnswers, null],
-    };
+        StateKind state = plan.App.State;
+        (Procedure Procedure, bool Suits, int OneIn)[] specialties =
+        [
+            // Without snapshots and migrations, nothing else stops a wrong build.
+            (Procedure.DeployBrokenBuild, state == StateKind.Bare, 1),
+            (Procedure.Misconfigure, state == StateKind.Bare, 1),
+            (Procedure.WrongReplay, state != StateKind.OnDisk, 4),
+            (Procedure.BlockFinalization, true, 7),
+            (Procedure.FillKeys, state == StateKind.Streamed, 3),
+            (Procedure.FailMigration, state == StateKind.Saved, 3),
+            (Procedure.DeployMove, state == StateKind.Saved, 2),
+        ];
+        List<Procedure> drawn =
+        [
+            .. specialties.Where(one => one.Suits && Fits(one.Procedure, plan) && random.Next(one.OneIn) == 0).Select(one => one.Procedure),
+        ];
+        if (plan.IsManual && drawn.Contains(Procedure.DeployMove))
+        {
+            drawn.Add(Procedure.FinishDeployment);
+        }
+
+        return drawn;
+    }
 
     private static int RarityOf(Disturbance disturbance, Plan plan) => disturbance switch
     {

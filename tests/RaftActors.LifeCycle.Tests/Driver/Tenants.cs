@@ -60,6 +60,12 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
     private async Task CreateAsync(string name)
     {
         cluster.Model.Changing(name);
+        bool isUsedAtOnce = cluster.Random.Next(2) == 0;
+        if (isUsedAtOnce && cluster.Random.Next(2) == 0)
+        {
+            cluster.Windows.HoldBackReaders(seconds: 2);
+        }
+
         StreamId[] ids = await Task.WhenAll(CreateOnceAsync(), CreateOnceAsync());
         bool isNew = !_latest.TryGetValue(name, out var before) || before.History != cluster.History || ids[0].Value > before.Id.Value;
         ThrowUnless(ids[0] == ids[1] && isNew, "a tenant has the wrong ID", () => $"{name}: {ids[0]} and {ids[1]} after {before.Id}");
@@ -67,7 +73,7 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
         cluster.Model.Created(ids[0], name);
         await Task.WhenAll(cluster.Running.Where(node => !node.Joins).Select(node => Cluster.TryAsync(async () =>
             ThrowUnless(await node.CallAsync(client => client.FindAsync(name)) is not null, "lost tenant", () => $"{name} on {node}"))));
-        await (cluster.Random.Next(2) == 0 ? UseAtOnceAsync(name) : Task.CompletedTask);
+        await (isUsedAtOnce ? UseAtOnceAsync(name) : Task.CompletedTask);
         ThrowUnless(await IsListedAsync(name), "lost tenant", () => $"{name} is not listed after its creation");
 
         async Task<StreamId> CreateOnceAsync()
