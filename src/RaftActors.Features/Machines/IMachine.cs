@@ -43,7 +43,10 @@ internal interface IMachine
     HashReport? Hash(bool isAtOnce);
 
     /// <summary>One batch of entries that fire due timers, without stamps, in a form that the finalized build reads.</summary>
-    List<byte[]> CollectTimers(long now, out string? whyWithheld);
+    /// <param name="now">UTC ticks.</param>
+    /// <param name="maxId">Timers with a higher ID, which were scheduled later, are left out.</param>
+    /// <param name="whyWithheld">Why some due timer has to wait; null if none has.</param>
+    List<byte[]> CollectTimers(long now, long maxId, out string? whyWithheld);
 
     /// <summary>Applies one entry to a state machine that has failed, without any answer.</summary>
     /// <param name="entry">The entry.</param>

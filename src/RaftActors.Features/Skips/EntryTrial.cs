@@ -15,8 +15,7 @@ internal sealed class EntryTrial(AppliedState state) : MachinePart
     public EntriesTried Try(TryEntries trial)
     {
         // The failed command may have damaged the state, so a timer that is scheduled from now on must not get into the log.
-        TimerTable timers = state.Tables!.Get<TimerTable>();
-        _lastTrustedTimer ??= timers.LastId;
+        _lastTrustedTimer ??= state.Tables!.Get<TimerTable>().LastId;
         _begunUpTo ??= trial.Runs is [var rest, ..] && rest.From > rest.Batch.FirstIndex ? rest.To : LogIndex.Zero;
         List<LogIndex> alike = [];
         int others = 0;
@@ -37,10 +36,8 @@ internal sealed class EntryTrial(AppliedState state) : MachinePart
             }
         }
 
-        List<byte[]>? due = trial.Now is { } now
-            ? timers.Collect(now, state.Options.MaxBatchEntries, state.Options.MaxBatchBytes, _lastTrustedTimer.Value)
-            : null;
-        return new EntriesTried(alike, others, state.Tables.Time, due);
+        List<byte[]>? due = trial.Now is { } now ? state.Machine.CollectTimers(now, _lastTrustedTimer.Value, out _) : null;
+        return new EntriesTried(alike, others, state.Tables!.Time, due);
     }
 }
 

@@ -13,7 +13,7 @@ internal sealed record CollectTimers(long Now) : MachineRequest
     public override void Run(AppliedState state)
     {
         string? whyWithheld = null;
-        List<byte[]> entries = state.Machine.HasFailed ? [] : state.Machine.CollectTimers(Now, out whyWithheld);
+        List<byte[]> entries = state.Machine.HasFailed ? [] : state.Machine.CollectTimers(Now, long.MaxValue, out whyWithheld);
         state.Post(new TimersCollected(entries, whyWithheld));
     }
 }

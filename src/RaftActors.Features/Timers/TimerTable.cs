@@ -92,17 +92,20 @@ internal sealed class TimerTable : FeatureTable
     }
 
     /// <summary>The entries that fire the earliest due timers, without their stamps. The timers stay until these are applied.</summary>
-    /// <remarks>
-    /// On disk, they end before the first timer with a fallback. That one may be from a build that was rolled back, and later ones must not
-    /// pass it.
-    /// </remarks>
     public List<byte[]> Collect(long now, int maxEntries, long maxBytes, long maxId = long.MaxValue) =>
-        Batch(_timers.Due(now, default).Where(t => t.Id <= maxId).TakeWhile(t => t.Fallback is null || !IsOnDisk), maxEntries, maxBytes);
+        Batch(_timers.Due(now, default).Where(t => t.Id <= maxId), maxEntries, maxBytes);
 
     /// <summary>The same with the commands that a judge gives, and without the timers that it withholds.</summary>
-    public List<byte[]> Collect(long now, int maxEntries, long maxBytes, object? rules, WithheldTimers.Judge judge, out string? whyWithheld)
+    public List<byte[]> Collect(
+        long now,
+        int maxEntries,
+        long maxBytes,
+        object? rules,
+        WithheldTimers.Judge judge,
+        out string? whyWithheld,
+        long maxId = long.MaxValue)
     {
-        List<byte[]> entries = Batch(_withheld.Others(_timers, now, rules, judge), maxEntries, maxBytes);
+        List<byte[]> entries = Batch(_withheld.Others(_timers, now, rules, judge).Where(t => t.Id <= maxId), maxEntries, maxBytes);
         whyWithheld = _withheld.Why;
         return entries;
     }

@@ -64,6 +64,26 @@ public sealed class AddedLaterSpec
     }
 
     [Fact]
+    public void Timer_that_a_skip_of_all_failing_entries_fires_must_be_the_same_for_both_builds()
+    {
+        using LocalCluster cluster = Deployment(6, StopOnException, discountOfTimer: 5);
+        cluster.TransferLeadership(One);
+        cluster.Propose<string>(One, new New.SellLater());
+        LogIndex entry = cluster.Status(One).LastEntry.Index.Next;
+        cluster.BeginPropose(One, new New.Sell([]));
+        cluster.UntilAll(status => status.Health == StreamHealth.Failed);
+        cluster.Pass(10);
+        Assert.Contains(cluster.UntilAny(status => status.Role == Role.Leader).Node, _deployed);
+
+        RepairAnswer shown = SkipAll(cluster, entry, string.Empty);
+        Assert.Equal(RepairOutcome.Done, SkipAll(cluster, entry, shown.Confirmation!).Outcome);
+
+        cluster.Pass(10);
+        Assert.All(cluster.Members, member => Assert.True(cluster.Status(member).IsReady, cluster.Status(member).HealthReason));
+        Assert.All(_deployed, member => Assert.Equal(["late//nobody/Shop"], cluster.TypedStateMachine<New.Till>(member).Sales));
+    }
+
+    [Fact]
     public void Repetition_after_the_finalization_must_get_the_first_result_and_other_commands_must_not()
     {
         using LocalCluster cluster = Deployment(4);
@@ -91,9 +111,10 @@ public sealed class AddedLaterSpec
         Assert.Contains("does not have Sell.Discount,", refused.Reason);
     }
 
-    private LocalCluster Deployment(ulong seed)
+    private LocalCluster Deployment(ulong seed, string settings = "", int discountOfTimer = 0)
     {
-        LocalCluster cluster = Start(seed, id => _deployed.Contains(id) ? new New.Till() : new Old.Till());
+        LocalCluster cluster = Start(
+            seed, id => _deployed.Contains(id) ? new New.Till { DiscountOfTimer = discountOfTimer } : new Old.Till(), settings);
         cluster.Serving();
         _deployed.UnionWith([One, Two]);
         cluster.Redeploy(One, Two);
@@ -119,6 +140,11 @@ public sealed class AddedLaterSpec
                 if (command is SellLater)
                 {
                     context.Schedule("late", new Sell([new("late")]), TimeSpan.FromSeconds(5));
+                }
+
+                if (command is Sell { Lines: [] })
+                {
+                    throw new ArgumentOutOfRangeException(nameof(command), "A sale needs a line.");
                 }
 
                 _count += command is Sell ? 1 : 0;
@@ -156,11 +182,13 @@ public sealed class AddedLaterSpec
             /// <summary>Those that this instance has applied.</summary>
             public List<string> Sales { get; } = [];
 
+            public int DiscountOfTimer { get; init; }
+
             public string Apply(ISale command, IApplyContext context)
             {
                 if (command is not Sell sell)
                 {
-                    context.Schedule("late", new Sell([new("late")], By: "timer"), TimeSpan.FromSeconds(5));
+                    context.Schedule("late", new Sell([new("late")], By: "timer", DiscountOfTimer), TimeSpan.FromSeconds(5));
                     return "later";
                 }
 

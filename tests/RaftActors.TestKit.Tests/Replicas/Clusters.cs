@@ -65,6 +65,12 @@ internal static class Clusters
         }
     }
 
+    public static RepairAnswer SkipAll(LocalCluster cluster, LogIndex index, string words) => cluster.Wait(cluster.Begin(
+        cluster.UntilAny(s => s.Role == Role.Leader).Node,
+        "skip all",
+        stream => stream.SkipAllAsync(index, words),
+        reason => new RepairAnswer(RepairOutcome.Unknown, reason)));
+
     public static void AssertBalance(this LocalCluster cluster, long expected)
     {
         cluster.UntilAll(s => s.Health == StreamHealth.Healthy);

@@ -106,10 +106,4 @@ public sealed class SkipAllSpec
         cluster.AssertBalance(100);
         Assert.Equal(105, cluster.Propose<long>(cluster.WaitForLeader(), new Deposit(5)));
     }
-
-    private static RepairAnswer SkipAll(LocalCluster cluster, LogIndex index, string words) => cluster.Wait(cluster.Begin(
-        cluster.UntilAny(s => s.Role == Role.Leader).Node,
-        "skip all",
-        stream => stream.SkipAllAsync(index, words),
-        reason => new RepairAnswer(RepairOutcome.Unknown, reason)));
 }

@@ -179,10 +179,10 @@ internal sealed class SimulatedApplication : IMachine
         return new HashReport(AppliedIndex, Digest, (uint)State.Traits.Version, TimeSpan.Zero);
     }
 
-    public List<byte[]> CollectTimers(long now, out string? whyWithheld)
+    public List<byte[]> CollectTimers(long now, long maxId, out string? whyWithheld)
     {
         whyWithheld = null;
-        return _tables.Get<TimerTable>().Collect(now, State.Options.MaxBatchEntries, State.Options.MaxBatchBytes);
+        return _tables.Get<TimerTable>().Collect(now, State.Options.MaxBatchEntries, State.Options.MaxBatchBytes, maxId);
     }
 
     public TrialResult Try(EntryRun entry, bool wasBegun) =>

@@ -207,8 +207,8 @@ internal sealed class MachineFeatures(
     /// Returns the entries that fire the timers due at <paramref name="now"/>. They are encoded so that the finalized build, to which a
     /// deployment may still be rolled back, can read them. <paramref name="whyWithheld"/> explains it if a due timer was left out.
     /// </summary>
-    List<byte[]> IMachine.CollectTimers(long now, out string? whyWithheld) =>
-        FinalizedTimers.Collect(State.Tables!, machine.Typed!.Finalized, now, context.Link.Settings, out whyWithheld);
+    List<byte[]> IMachine.CollectTimers(long now, long maxId, out string? whyWithheld) =>
+        FinalizedTimers.Collect(State.Tables!, machine.Typed!.Finalized, now, maxId, context.Link.Settings, out whyWithheld);
 
     /// <summary>
     /// Applies one entry on trial to a state machine that has failed, without answering anybody, to preview what skipping an entry would

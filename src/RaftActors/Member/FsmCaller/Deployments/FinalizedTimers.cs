@@ -44,9 +44,12 @@ internal static class FinalizedTimers
     /// The entries that fire due timers. A command loses the members that the finalized build lacks, as it would if that build led. One
     /// that it has no form for waits.
     /// </summary>
-    public static List<byte[]> Collect(StreamTables tables, FinalizedCodec codec, long now, StreamSettings limits, out string? withheld) =>
-        tables.Get<TimerTable>().Collect(
-            now, limits.MaxBatchEntries, limits.MaxBatchBytes, codec.Form, (timer, out why) => ToFire(timer, codec, out why), out withheld);
+    public static List<byte[]> Collect(
+        StreamTables tables, FinalizedCodec codec, long now, long maxId, StreamSettings limits, out string? withheld)
+    {
+        WithheldTimers.Judge judge = (timer, out why) => ToFire(timer, codec, out why);
+        return tables.Get<TimerTable>().Collect(now, limits.MaxBatchEntries, limits.MaxBatchBytes, codec.Form, judge, out withheld, maxId);
+    }
 
     private static byte[]? ToFire(PendingTimer timer, FinalizedCodec codec, out string? why)
     {
