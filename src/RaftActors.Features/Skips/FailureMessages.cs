@@ -6,6 +6,9 @@ namespace RaftActors.Features.Skips;
 /// <summary>The state machine has paused at this entry, and waits for an <see cref="EndPause"/>.</summary>
 internal sealed record CommandThrew(LogIndex Entry, string Reason) : IFeatureInput;
 
+/// <summary>The state machine is in a command that has not returned for long. It is reported periodically while that lasts.</summary>
+internal sealed record CommandHangs : IFeatureInput;
+
 /// <summary>A state in memory was restored after the command in this entry had thrown.</summary>
 internal sealed record CommandUndone(ReadOnlyMemory<byte> Entry, string Reason, TimeSpan Cost) : IFeatureInput;
 

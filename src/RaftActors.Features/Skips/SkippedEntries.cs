@@ -51,6 +51,10 @@ internal sealed class SkippedEntries : Feature
             case RoleChanged when _member is { Leads: true, Machine.IsTyped: true }:
                 LimitCommits();
                 break;
+            case CommandHangs when _member.Raft.IsApplyQueueFull:
+                // The decision to skip it may be far ahead in the log. The state machine's next progress restores the back-pressure.
+                _member.AwaitLog(true);
+                break;
             case StateReplaced:
                 _isBlocked = false;
                 break;

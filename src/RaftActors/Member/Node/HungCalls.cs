@@ -12,6 +12,9 @@ internal sealed class HungCalls(INode node, MachineMailbox machine)
     private TimeSpan _logAt;
     private LogIndex _logged;
 
+    /// <summary>True while the state machine is in a command that has not returned for long.</summary>
+    public bool IsCommandHung => machine.Calls.Call is { IsHung: true, Kind: MachineCallKind.Command, LongWork: null };
+
     /// <summary>
     /// Checks whether the current call hangs. If so, drops the answered reads that pile up behind it, and logs the call, at most once a
     /// minute for one entry. Called periodically.

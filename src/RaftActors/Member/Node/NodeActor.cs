@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features;
+using RaftActors.Features.Skips;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
@@ -462,6 +463,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     private void RunPeriodicChecks()
     {
         _hungCalls.Check();
+        if (_hungCalls.IsCommandHung)
+        {
+            _features.Step(new CommandHangs());
+        }
+
         _peers.Missing.Check();
         _peers.Vetoes.Review();
         _health.Review();

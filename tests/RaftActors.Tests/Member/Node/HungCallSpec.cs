@@ -58,17 +58,35 @@ public sealed class HungCallSpec : IDisposable
         Assert.IsType<OutcomeUnknown>(_cluster.Wait(_write));
     }
 
-    [Fact]
-    public void Members_whose_backlog_is_full_must_take_the_decision_to_skip()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(12)]
+    public void Members_whose_backlog_is_full_must_take_the_decision_to_skip(int hungSeconds)
     {
         string[] backlog = [.. Enumerable.Range(1, MaxUnapplied).Select(n => $"queued {n}")];
         Array.ForEach(backlog, command => _ = _leader.BeginPropose(command));
-        _cluster.Advance(TimeSpan.FromSeconds(12));
+        _cluster.Advance(TimeSpan.FromSeconds(hungSeconds));
         Assert.IsType<Overloaded>(_cluster.Wait(_leader.BeginPropose("one too many")));
 
-        Assert.Equal(RepairOutcome.Done, Skip(confirm: true).Outcome);
+        Task<RepairAnswer> skip = _leader.Stream.SkipEntryAsync(_entry, confirm: true);
+        _cluster.Advance(TimeSpan.FromSeconds(1));
 
+        Assert.True(skip.IsCompleted);
+        Assert.Equal(RepairOutcome.Done, _cluster.Wait(skip).Outcome);
         MustServeWith(["before", .. backlog]);
+    }
+
+    [Fact]
+    public void Follower_must_take_entries_beyond_its_backlog_because_they_may_hold_a_decision_to_skip()
+    {
+        Return(_leader, _followers[0]);
+        LogIndex last = Enumerable.Range(1, 3 * MaxUnapplied).Select(n => _leader.Write($"later {n}").Index).Max();
+
+        _cluster.Advance(TimeSpan.FromSeconds(12));
+
+        StreamStatus hung = _followers[1].Status();
+        Assert.Equal(_entry.Previous, hung.AppliedIndex);
+        Assert.True(hung.LastEntry.Index >= last, $"It has {hung.LastEntry.Index} of {last} entries.");
     }
 
     [Fact]
