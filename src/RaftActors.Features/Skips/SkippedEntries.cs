@@ -51,7 +51,7 @@ internal sealed class SkippedEntries : Feature
             case RoleChanged when _member is { Leads: true, Machine.IsTyped: true }:
                 LimitCommits();
                 break;
-            case CommandHangs when _member.Raft.IsApplyQueueFull:
+            case CommandHangs:
                 // The decision to skip it may be far ahead in the log. The state machine's next progress restores the back-pressure.
                 _member.AwaitLog(true);
                 break;

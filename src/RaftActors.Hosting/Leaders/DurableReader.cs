@@ -143,6 +143,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
     /// This member may be the only one that lacks the commands, for instance after damage to a snapshot file. A reader runs on the leader,
     /// so a voter that still has them takes over. Returns false if there is none.
     /// </summary>
+    /// <exception cref="RaftActorsException">No voter that has them has taken over. The reader then starts again.</exception>
     private async Task<bool> TryHandOverAsync(LogCompactedException gap, CancellationToken cancellation)
     {
         if (gap.IsOfLostHistory || gap.Earliest <= Position)
@@ -150,26 +151,31 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
             return false;
         }
 
+        string? refusal = null;
         StreamMembership members = (await Stream.ProbeAsync(cancellation).ConfigureAwait(false)).Membership;
         foreach (Member voter in members.Members.Where(member => member.Kind == MemberKind.Voter && member.Id != Stream.NodeId))
         {
-            if (await Stored.IsReadableOnAsync(voter.Id, Position, cancellation).ConfigureAwait(false))
+            if (!await Stored.IsReadableOnAsync(voter.Id, Position, cancellation).ConfigureAwait(false))
             {
-                await HandOverAsync(voter.Id, cancellation).ConfigureAwait(false);
+                continue;
+            }
+
+            LeaderLogLines.ReaderHandsOver(_log, Name, _leader, Position, voter.Id);
+            TransferAnswer answer = await Stream.TransferLeadershipAsync(voter.Id, null, cancellation).ConfigureAwait(false);
+            if (answer is not LeadershipNotTransferred refused)
+            {
                 return true;
             }
+
+            refusal = $"Member {voter.Id} has the commands that this one lacks, but has not taken over: {refused.Reason}";
+        }
+
+        if (refusal is not null)
+        {
+            throw new RaftActorsException(refusal);
         }
 
         return false;
-    }
-
-    private async Task HandOverAsync(NodeId voter, CancellationToken cancellation)
-    {
-        LeaderLogLines.ReaderHandsOver(_log, Name, _leader, Position, voter);
-        if (await Stream.TransferLeadershipAsync(voter, null, cancellation).ConfigureAwait(false) is LeadershipNotTransferred refused)
-        {
-            throw new RaftActorsException($"Member {voter} has the commands that this one lacks, but has not taken over: {refused.Reason}");
-        }
     }
 
     private async Task RecoverAsync(LogCompactedException gap, CancellationToken cancellation)

@@ -125,7 +125,8 @@ internal sealed partial class MomentRestores(
         DateTimeOffset first = Later(Past.Histories[HasWrongDates ? ^1 : 0].From, Now - (Folder.Retention * cluster.OneOf(1, 1, 1, 2)));
         int kind = cluster.Random.Next(8);
         DateTimeOffset[] skipped = kind < 4 ? [.. _skipped.Select(command => command.Time).Where(time => time >= first)] : [];
-        DateTimeOffset[] logged = [.. cluster.Trace.Times.Select(time => Now - cluster.Trace.Elapsed + time).Where(time => time >= first)];
+        DateTimeOffset origin = Now - cluster.Trace.Elapsed;
+        DateTimeOffset[] logged = [.. cluster.Trace.Times.Select(time => origin + time).Where(time => time >= first)];
         DateTimeOffset moment = kind switch
         {
             // The entry is committed, and the decision to skip it is not.

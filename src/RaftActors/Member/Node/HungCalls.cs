@@ -9,11 +9,15 @@ internal sealed class HungCalls(INode node, MachineMailbox machine)
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>A command that has run for less than this may be merely slow, and then has to throttle the clients.</summary>
+    private static readonly TimeSpan NoLongerSlow = TimeSpan.FromSeconds(30);
+
     private TimeSpan _logAt;
     private LogIndex _logged;
 
-    /// <summary>True while the state machine is in a command that has not returned for long.</summary>
-    public bool IsCommandHung => machine.Calls.Call is { IsHung: true, Kind: MachineCallKind.Command, LongWork: null };
+    /// <summary>True while the state machine is in a command that has run for so long that it will probably never return.</summary>
+    public bool IsCommandHung =>
+        machine.Calls.Call is { Kind: MachineCallKind.Command, LongWork: null } call && call.Duration >= NoLongerSlow;
 
     /// <summary>
     /// Checks whether the current call hangs. If so, drops the answered reads that pile up behind it, and logs the call, at most once a

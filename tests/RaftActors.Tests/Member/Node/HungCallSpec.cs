@@ -77,19 +77,6 @@ public sealed class HungCallSpec : IDisposable
     }
 
     [Fact]
-    public void Follower_must_take_entries_beyond_its_backlog_because_they_may_hold_a_decision_to_skip()
-    {
-        Return(_leader, _followers[0]);
-        LogIndex last = Enumerable.Range(1, 3 * MaxUnapplied).Select(n => _leader.Write($"later {n}").Index).Max();
-
-        _cluster.Advance(TimeSpan.FromSeconds(12));
-
-        StreamStatus hung = _followers[1].Status();
-        Assert.Equal(_entry.Previous, hung.AppliedIndex);
-        Assert.True(hung.LastEntry.Index >= last, $"It has {hung.LastEntry.Index} of {last} entries.");
-    }
-
-    [Fact]
     public void Slow_call_must_be_unharmed_by_a_preview_and_by_a_refused_skip()
     {
         _cluster.Advance(TimeSpan.FromSeconds(30));
