@@ -56,10 +56,10 @@ internal sealed class CatchUp
 
     /// <summary>Looks again.</summary>
     /// <param name="match">What the member has on disk.</param>
-    /// <param name="last">The end of the leader's log.</param>
+    /// <param name="log">The leader's log.</param>
     /// <param name="now">The time.</param>
     /// <param name="options">The bounds.</param>
-    public CatchUpState Look(LogIndex match, LogIndex last, TimeSpan now, RaftOptions options)
+    public CatchUpState Look(LogIndex match, RaftLog log, TimeSpan now, RaftOptions options)
     {
         if (match > _match)
         {
@@ -72,7 +72,10 @@ internal sealed class CatchUp
             return now - _progressAt >= options.CatchUpTimeout ? CatchUpState.Failed : CatchUpState.Behind;
         }
 
-        if (now - _roundSince < options.ElectionTimeoutMin || last - match <= options.CatchUpMargin)
+        // However few entries it lacks, if they are compacted it needs another snapshot. As a voter it could hold up commits meanwhile.
+        bool needsSnapshot = match < log.Base.Index;
+        bool isClose = now - _roundSince < options.ElectionTimeoutMin || log.Last.Index - match <= options.CatchUpMargin;
+        if (isClose && !needsSnapshot)
         {
             return CatchUpState.Done;
         }
@@ -84,7 +87,7 @@ internal sealed class CatchUp
 
         _round++;
         _roundSince = now;
-        _target = last;
+        _target = log.Last.Index;
         return CatchUpState.Behind;
     }
 }

@@ -140,7 +140,7 @@ internal sealed class MembershipChanges
         }
         else
         {
-            switch (change.Look(leadership, _state.Log.Last.Index, _state.Now, _state.Options))
+            switch (change.Look(leadership, _state.Log, _state.Now, _state.Options))
             {
                 case CatchUpState.Done:
                     Decide(leadership, change);

@@ -58,13 +58,13 @@ internal sealed class PendingChange
     public bool IsWaitingFor(NodeId id) => !IsDecided && _newcomers.Any(newcomer => newcomer.Id == id);
 
     /// <summary>Looks how far the newcomers are.</summary>
-    public CatchUpState Look(Leadership leadership, LogIndex last, TimeSpan now, RaftOptions options)
+    public CatchUpState Look(Leadership leadership, RaftLog log, TimeSpan now, RaftOptions options)
     {
         CatchUpState all = CatchUpState.Done;
         foreach (CatchUp newcomer in _newcomers)
         {
             newcomer.NoteSnapshot(leadership.Find(newcomer.Id), now);
-            CatchUpState one = newcomer.Look(leadership.Find(newcomer.Id)?.Match ?? LogIndex.Zero, last, now, options);
+            CatchUpState one = newcomer.Look(leadership.Find(newcomer.Id)?.Match ?? LogIndex.Zero, log, now, options);
             if (one == CatchUpState.Failed)
             {
                 Fail(ChangeRefusal.DidNotCatchUp, $"member {newcomer.Id} did not catch up");

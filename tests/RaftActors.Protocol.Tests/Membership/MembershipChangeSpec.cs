@@ -181,6 +181,27 @@ public sealed class MembershipChangeSpec
         Assert.Equal(EntryKind.Join, Appended(leader).Kind);
     }
 
+    [Fact]
+    public void A_new_voter_gets_no_vote_while_it_needs_a_snapshot()
+    {
+        CoreDriver leader = Leading(Options(Voters(1, 2)) with { ReservedEntries = 0, ReservedBytes = 0, ReservedBytesForPeers = 0 });
+        leader.Acknowledge(2, 1);
+        Change(leader, new MembershipChange.Add(Member(3)));
+        leader.Confirm();
+        leader.ProposeDurably("a");
+        leader.Acknowledge(2, 3);
+        leader.Step(new RaftInput.Applied(new LogIndex(3)));
+        leader.Step(new RaftInput.SnapshotTaken(leader.Core.DescribeSnapshot(new LogIndex(3))!));
+        leader.Confirm();
+        Assert.Equal(new LogIndex(3), leader.Core.LogBase.Index);
+
+        leader.Acknowledge(3, 2);
+        Assert.Equal([Node(3)], leader.Core.Membership.Learners.ToArray());
+
+        leader.Acknowledge(3, 3);
+        Assert.Equal(3, leader.Core.Membership.Voters.Length);
+    }
+
     [Fact] // 4.2.1 "the leader should abort the change if the new server is unavailable or so slow that it will never catch up"
     public void A_new_voter_that_makes_no_progress_is_taken_out_again()
     {
