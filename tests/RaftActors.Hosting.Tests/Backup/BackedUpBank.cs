@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Coordination;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Tests.Shared;
@@ -35,7 +36,14 @@ internal sealed class BackedUpBank : IAsyncDisposable
                 host.Services.AddRaftStream<Deposit>(Main).AddHealthChecks();
                 AddCatalog(host.Services);
             },
-            akka => Array.ForEach(Streams, name => akka.WithRaftStream<Account>(name)))
+            akka =>
+            {
+                Array.ForEach(Streams, name => akka.WithRaftStream<Account>(name));
+                if (HasLocks)
+                {
+                    akka.WithRaftLease();
+                }
+            })
         {
             Timeouts = HostCluster.ProductDefaults,
             Settings = $"raft-actors.stream-defaults {{ snapshot-every-entries = {snapshotEvery}, snapshot-reserved-entries = 2 }}",
@@ -62,6 +70,8 @@ internal sealed class BackedUpBank : IAsyncDisposable
     public bool WaitsForAll { get; init; }
 
     public bool Heals { get; init; }
+
+    public bool HasLocks { get; init; }
 
     public string Folder => Hosts.Folder.File("backups");
 

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Coordination;
 using RaftActors.Determinism;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Internal.Diagnostics.Resources;
@@ -126,6 +127,28 @@ public sealed class BackupFolderSpec
 
         Assert.IsType<CommittedEntryUnavailable>(await bank.Hosts.System(1).GetRaftStream(Main).ReadCommittedAsync(new(40)));
         Assert.IsType<CommittedEntryFound>(await bank.Hosts.System(2).GetRaftStream(Main).ReadCommittedAsync(new(40)));
+    }
+
+    [Fact]
+    public async Task A_purge_soon_after_a_crash_must_not_wait_for_the_backup_of_the_locks()
+    {
+        await using BackedUpBank bank = await new BackedUpBank(isShared: false) { HasLocks = true }.StartAsync();
+        await UseLocksAsync(1);
+        await WaitAsync(15);
+        await UseLocksAsync(30);
+        await WaitAsync(1);
+        await bank.KillAsync(losesDisks: false);
+        await bank.StartAsync();
+
+        Expect(await bank.Hosts.RunToolAsync("purge", "--node", bank.Hosts.Address(1), "--confirm", "purge deleted data"), 0, "Purged 3");
+
+        async Task UseLocksAsync(int count)
+        {
+            for (int i = 0; i < count; i++)
+            {
+                await (await RaftLocks.Get(bank.Hosts.System(1)).AcquireAsync($"report {i}")).DisposeAsync();
+            }
+        }
     }
 
     [Fact]

@@ -14,7 +14,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     {
         get;
         private set => (field, cluster.IsOnDisk) = (value, cluster.Plan.IsOnDisk || value.MovesAfter is not null);
-    } = new(HasNewTypes: false, Version: cluster.Plan.IsOnDisk ? 1 : cluster.Plan.Setup.HasFlag(Setup.Brief) ? cluster.OneOf(0, 1) : 0);
+    } = new(HasNewTypes: false, Version: FirstVersion(cluster));
 
     public bool IsUnfinished => _candidate is not null;
 
@@ -176,6 +176,15 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     public Task CheckNewTypesAsync() => _candidate is { HasNewTypes: true } && !Finalized.HasNewTypes
         ? Task.WhenAll(cluster.Model.Streams.Select(stream => CheckNewTypesAsync(stream.Name)))
         : Task.CompletedTask;
+
+    /// <summary>Without a version and without snapshots, only its commands show that a log was written for a state in memory.</summary>
+    private static int FirstVersion(Cluster cluster) => cluster.Plan switch
+    {
+        { IsOnDisk: true } => 1,
+        var plan when !plan.Setup.HasFlag(Setup.Brief) => 0,
+        { App.State: StateKind.Bare } => cluster.OneOf(0, 0, 0, 1),
+        _ => cluster.OneOf(0, 1),
+    };
 
     /// <summary>The new build has a command taken without its new property. It has the new event if that build leads.</summary>
     private Task CheckNewTypesAsync(string name) => Cluster.UntilAsync("new property or event", async () =>

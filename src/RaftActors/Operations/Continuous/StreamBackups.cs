@@ -220,9 +220,11 @@ internal sealed class StreamBackups(
 
     /// <summary>
     /// How much longer than usual entries may wait before they are saved. It is <see cref="LocksDelay"/> for the stream of the distributed
-    /// locks while that runs and has saved entries before, because a restore ends all leases anyway. Otherwise it is zero.
+    /// locks while that runs and has saved entries before, because a restore ends all leases anyway. Otherwise it is zero. It is also zero
+    /// if the next entries are only in the log, as after a restart, because they keep that from being shortened until they are saved.
     /// </summary>
-    private TimeSpan ExtraDelay => IsLockStream && _chain is { End: > 0 } && !stream.Link.Gate.Ended ? LocksDelay : TimeSpan.Zero;
+    private TimeSpan ExtraDelay =>
+        IsLockStream && _chain is { End: > 0 } && !stream.Link.Gate.Ended && IsInTail(_chain.End) ? LocksDelay : TimeSpan.Zero;
 
     /// <summary>
     /// True if the entries can be read from index 1 on, from a log that was never compacted or from the unsaved entries in memory. The
