@@ -304,16 +304,27 @@ internal sealed class ViewPool(
         _isCheckpointing = true;
         _ = OwnThread.Run(() =>
         {
+            int frames = checkpointer.Frames;
+
             // If this fails, an export or another program holds the WAL, and waiting is of no use.
-            _ = checkpointer.CatchUp();
+            bool hasCaughtUp = checkpointer.CatchUp();
             lock (_gate)
             {
-                if (!_isInBatch)
+                _isCheckpointing = false;
+                if (_isInBatch)
+                {
+                    return;
+                }
+
+                if (hasCaughtUp && checkpointer.Frames != frames)
+                {
+                    // The frames that were written meanwhile may not be copied. A read that began now would keep the WAL from restarting.
+                    CheckpointIfDrained();
+                }
+                else
                 {
                     _gap = default;
                 }
-
-                _isCheckpointing = false;
             }
         });
     }
