@@ -22,11 +22,11 @@ public sealed class DurableReaderSpec
         await using VirtualHosts cluster = await StartAsync<Outbox>(3);
         RaftStream leader = await Elections.LeaderAsync([.. cluster.Running.Select(node => cluster.Notes(node).Stream)]);
         int first = (int)leader.NodeId.Value, next = (first % 3) + 1;
-        await WriteAsync(cluster, next, 2);
+        await cluster.Notes(next).WriteNotesAsync(2);
         await Poll.UntilAsync(() => _broker.Received.Count == 2 && Lag() == 0);
 
         _broker.IsAway = true;
-        await WriteAsync(cluster, next, 3);
+        await cluster.Notes(next).WriteNotesAsync(3);
         await Poll.UntilAsync(() => _broker.Refused >= 2 && Lag() >= 3);
         await cluster.WarnedAsync($"reader '{_reader}' failed on the command");
         foreach (int node in cluster.Running)
@@ -51,13 +51,13 @@ public sealed class DurableReaderSpec
     {
         const int Commands = 20;
         await using VirtualHosts cluster = await StartAsync<Outbox>(1);
-        await WriteAsync(cluster, 1, 1);
+        await cluster.Notes(1).WriteNotesAsync(1);
         await Task.Delay(TimeSpan.FromSeconds(3));
         (_, LogIndex before) = await cluster.Notes(1).QueryWithIndexAsync(new NoteCount());
 
         for (int i = 0; i < Commands; i++)
         {
-            await WriteAsync(cluster, 1, 1);
+            await cluster.Notes(1).WriteNotesAsync(1);
             await Task.Delay(TimeSpan.FromSeconds(0.1));
         }
 
@@ -151,18 +151,18 @@ public sealed class DurableReaderSpec
     {
         await using VirtualHosts cluster =
             await StartAsync<Skipping>(3, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
-        RaftStream leader = await Elections.LeaderAsync([.. cluster.Running.Select(node => cluster.Notes(node).Stream)]);
+        int[] nodes = await cluster.LeaderOfNotesFirstAsync();
         _broker.IsAway = true;
-        await WriteAsync(cluster, 1, 1);
+        await cluster.Notes(1).WriteNotesAsync(1);
         await Poll.UntilAsync(() => _broker.Refused > 0);
-        await WriteAsync(cluster, 1, 50);
-        foreach (int node in cluster.Running.OrderBy(node => node != leader.NodeId.Value).Take(compacting))
+        await cluster.Notes(1).WriteNotesAsync(50);
+        foreach (int node in nodes.Take(compacting))
         {
             await cluster.Notes(node).QueryAsync(new NoteCount());
             Assert.IsType<SnapshotCompleted>(await cluster.Notes(node).Stream.TakeSnapshotAsync());
         }
 
-        await WriteAsync(cluster, 1, 1);
+        await cluster.Notes(1).WriteNotesAsync(1);
         _broker.IsAway = false;
 
         await Poll.UntilAsync(() => _broker.Received.Any(r => r.Number == 52));
@@ -177,14 +177,6 @@ public sealed class DurableReaderSpec
         Assert.Contains("by Outbox", Assert.Throws<ArgumentException>(() => services.AddRaftReader<Skipping>("notes", "outbox")).Message);
         Assert.Contains("IRaftReader", Assert.Throws<ArgumentException>(() => services.AddRaftReader<Notes>("notes", "b")).Message);
         Assert.Throws<ArgumentException>(() => services.AddRaftReader<Outbox>("notes", string.Empty));
-    }
-
-    private static async Task WriteAsync(VirtualHosts cluster, int node, int count)
-    {
-        for (int i = 0; i < count; i++)
-        {
-            await cluster.Notes(node).WriteAsync<Note, object?>(new Note(new string('n', 200)));
-        }
     }
 
     private async Task<VirtualHosts> StartAsync<THandler>(int nodes, string settings = "")
@@ -203,11 +195,11 @@ public sealed class DurableReaderSpec
     private async Task LoseCommandsAsync(VirtualHosts cluster)
     {
         _broker.IsAway = true;
-        await WriteAsync(cluster, 1, 1);
+        await cluster.Notes(1).WriteNotesAsync(1);
         await Poll.UntilAsync(() => _broker.Refused > 0);
-        await WriteAsync(cluster, 1, 50);
+        await cluster.Notes(1).WriteNotesAsync(50);
         Assert.IsType<SnapshotCompleted>(await cluster.Notes(1).Stream.TakeSnapshotAsync());
-        await WriteAsync(cluster, 1, 1);
+        await cluster.Notes(1).WriteNotesAsync(1);
         _broker.IsAway = false;
     }
 

@@ -24,7 +24,7 @@ public sealed class HungMemberSpec
             await StartAsync(1, "max-unapplied-entries = 20, max-append-bytes = 64KiB, apply-window-entries = 2", InProcessCluster.Steady);
         using Release release = new(this);
         RaftStream<Note> first = cluster.Notes(1);
-        await WriteAsync(first, commandsBefore, LargeText);
+        await first.WriteNotesAsync(commandsBefore, LargeText);
         LogIndex hung = (await first.Stream.GetStatusAsync()).LastEntry.Index.Next;
         for (int i = 0; i < 25; i++)
         {
@@ -36,7 +36,7 @@ public sealed class HungMemberSpec
         Assert.Equal(RepairOutcome.Done, (await first.Stream.SkipEntryAsync(hung, confirm: true)).Outcome);
         await Task.Delay(TimeSpan.FromSeconds(40));
         await cluster.ElectAsync();
-        await WriteAsync(first, 1);
+        await first.WriteNotesAsync(1);
 
         BehaviorOf(2).Delay = TimeSpan.FromMilliseconds(50);
         await cluster.StartAsync(2);
@@ -52,7 +52,7 @@ public sealed class HungMemberSpec
     {
         await using VirtualHosts cluster = await StartAsync(3, "max-unapplied-entries = 20", InProcessCluster.ProductDefaults);
         using Release release = new(this);
-        int[] nodes = await LeaderFirstAsync(cluster);
+        int[] nodes = await cluster.LeaderOfNotesFirstAsync();
         Array.ForEach(nodes[1..], node => BehaviorOf(node).Delay = TimeSpan.FromSeconds(9));
 
         for (int i = 0; i < 300; i++)
@@ -76,36 +76,22 @@ public sealed class HungMemberSpec
             InProcessCluster.ProductDefaults,
             hasReader: true);
         using Release release = new(this);
-        int[] nodes = await LeaderFirstAsync(cluster);
+        int[] nodes = await cluster.LeaderOfNotesFirstAsync();
         RaftStream<Note> leader = cluster.Notes(nodes[0]);
         _broker.IsAway = true;
-        await WriteAsync(leader, 1);
+        await leader.WriteNotesAsync(1);
         await Poll.UntilAsync(() => _broker.HasRefused);
-        await WriteAsync(leader, 50);
+        await leader.WriteNotesAsync(50);
         Assert.IsType<SnapshotCompleted>(await leader.Stream.TakeSnapshotAsync());
-        await WriteAsync(leader, 1);
+        await leader.WriteNotesAsync(1);
         BehaviorOf(nodes[hanging]).HangsAlways = true;
-        await WriteAsync(leader, 1);
+        await leader.WriteNotesAsync(1);
         await Task.Delay(TimeSpan.FromSeconds(10));
 
         _broker.IsAway = false;
         await Task.Delay(TimeSpan.FromMinutes(1));
 
         Assert.Equal(Enumerable.Range(1, 53), _broker.Received.Distinct());
-    }
-
-    private static async Task<int[]> LeaderFirstAsync(VirtualHosts cluster)
-    {
-        RaftStream leader = await Elections.LeaderAsync([.. cluster.Running.Select(node => cluster.Notes(node).Stream)]);
-        return [.. cluster.Running.OrderBy(node => node != leader.NodeId.Value)];
-    }
-
-    private static async Task WriteAsync(RaftStream<Note> stream, int count, int size = 200)
-    {
-        for (int i = 0; i < count; i++)
-        {
-            await stream.WriteAsync<Note, object?>(new Note(new string('n', size)));
-        }
     }
 
     private Behavior BehaviorOf(int node) => _behaviors.GetOrAdd(node, _ => new());

@@ -29,5 +29,20 @@ internal static class NoteClusters
 
     public static RaftStream<Note> Notes(this HostCluster cluster, int node) => cluster.System(node).GetRaftStream<Note>("notes");
 
+    /// <summary>The nodes that run, beginning with the leader of the stream <c>notes</c>.</summary>
+    public static async Task<int[]> LeaderOfNotesFirstAsync(this HostCluster cluster)
+    {
+        RaftStream leader = await Elections.LeaderAsync([.. cluster.Running.Select(node => cluster.Notes(node).Stream)]);
+        return [.. cluster.Running.OrderBy(node => node != leader.NodeId.Value)];
+    }
+
+    public static async Task WriteNotesAsync(this RaftStream<Note> stream, int count, int size = 200)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            await stream.WriteAsync<Note, object?>(new Note(new string('n', size)));
+        }
+    }
+
     public static Noted Noted(this AppliedCommand<Note> applied) => (Noted)applied.Events.Single();
 }

@@ -205,7 +205,7 @@ internal static class RandomPlans
 
     /// <summary>
     /// Some procedures reach their hardest case with one kind of service only, so such a service often begins with them. Each occurs in
-    /// about one life of ten, which is enough for ten minutes of lives to meet it.
+    /// about one life of ten, so that ten minutes of lives are likely to meet it.
     /// </summary>
     private static List<Procedure> DrawSpecialties(Plan plan, Random random)
     {
