@@ -30,9 +30,6 @@ internal sealed record Options
     /// <summary>The filter for <c>dotnet test</c>, or empty.</summary>
     public string Filter => string.Join('&', new[] { TierFilter, Expression }.Where(part => part != "").Select(part => $"({part})"));
 
-    /// <summary>After this, a test counts as hung. An extended one may publish for four platforms and then run under an emulator.</summary>
-    public string HangTimeout => Tiers.HasFlag(Tiers.Extended) ? "45m" : "10m";
-
     /// <summary>The user's own filter.</summary>
     private string Expression { get; init; } = "";
 

@@ -73,6 +73,19 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
         return file;
     }
 
+    /// <summary>After this time, a test counts as hung.</summary>
+    private string HangTimeout()
+    {
+        if (!options.Tiers.HasFlag(Tiers.Extended))
+        {
+            return "10m";
+        }
+
+        // The test of the mutant that is caught last may wait for the whole hunt, whose lives have a limit of their own. Elsewhere, the
+        // longest test publishes for four platforms and then runs under an emulator.
+        return project.Name == "RaftActors.Mutants.Tests" ? "4h" : "45m";
+    }
+
     private ProcessStartInfo TestCommand(RecordedTest[] resumed)
     {
         // Linux shares the processor between sessions (autogroups), so the many threads of one project cannot starve another.
@@ -84,7 +97,7 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
             .. session, "dotnet", "test", project.Assembly, "--nologo", .. filter,
             "--results-directory", results, "--logger", $"trx;LogFileName={project}.trx", "--logger", "console;verbosity=quiet",
             "--test-adapter-path", AppContext.BaseDirectory, "--logger", record.Logger,
-            "--blame-hang-timeout", options.HangTimeout,
+            "--blame-hang-timeout", HangTimeout(),
         ];
         return new ProcessStartInfo(words[0], words[1..])
         {

@@ -1,11 +1,13 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Mutants.Tests.Runtime;
 
 /// <summary>
 /// Runs drawn lives until each mutant is caught, or has survived ten minutes of them. Most lives pass, so each runs with all remaining
-/// mutants. If it fails, it is repeated with fewer until one fails it alone. That one is caught, and the others get the same seed again.
+/// mutants. If it fails, it is repeated with fewer until one fails it alone. That one is caught. Those that have not passed this life yet
+/// get it again.
 /// </summary>
 public sealed class Hunt : IDisposable
 {
@@ -61,59 +63,74 @@ public sealed class Hunt : IDisposable
         return _verdicts[mutant];
     }
 
+    /// <summary>Those of a group that are known to break the same rule, or else half of it. The choice only saves time.</summary>
+    private static RuntimeMutant[] LikeliestOf(RuntimeMutant[] group, LifeFailure failure)
+    {
+        RuntimeMutant[] known = Array.FindAll(group, mutant => mutant.Killer is Killer.Plan plan && plan.Rules.Any(failure.Breaks));
+        return known.Length > 0 && known.Length < group.Length ? known : group[..(group.Length / 2)];
+    }
+
     private async Task TrySeedAsync()
     {
         // Mutants may hide each other, so each seed has other halves.
-        RuntimeMutant[] suspects = [.. _remaining];
-        new Random(Seed).Shuffle(suspects);
-        long start = Stopwatch.GetTimestamp();
+        List<RuntimeMutant> suspects = [.. _remaining];
+        new Random(Seed).Shuffle(CollectionsMarshal.AsSpan(suspects));
+        Stopwatch life = Stopwatch.StartNew();
         LifeFailure? failure = await LiveAsync(suspects);
-        TimeSpan took = Stopwatch.GetElapsedTime(start);
         if (failure is not null)
         {
+            // A life that fails ends early, so the one without mutants is timed.
+            life.Restart();
             if (await LiveAsync([]) is { } defect)
             {
                 Defects.Add(defect);
                 await _progress.WriteLineAsync($"Without a mutant: {defect}");
+                failure = null;
             }
-            else if (await TryCatchAsync(suspects, failure))
-            {
-                return;
-            }
+        }
+
+        life.Stop();
+        while (failure is not null)
+        {
+            await NarrowDownAsync(suspects, failure);
+            failure = await LiveAsync(suspects);
         }
 
         _lives++;
-        _spent += took;
+        _spent += life.Elapsed;
     }
 
-    /// <summary>False if the life fails only with several of the suspects together.</summary>
-    private async Task<bool> TryCatchAsync(RuntimeMutant[] suspects, LifeFailure failure)
+    /// <summary>
+    /// Bisects the suspects down to one, which is caught if it fails the life alone. Removes it from the list, and also those with which
+    /// the life has passed on the way.
+    /// </summary>
+    private async Task NarrowDownAsync(List<RuntimeMutant> suspects, LifeFailure failure)
     {
-        if (suspects is [var only])
+        RuntimeMutant[] group = [.. suspects];
+        while (group.Length > 1)
         {
-            Finish(only, isCaught: true, $"is caught by seed {Seed} with '{failure.Rule}'");
-            return true;
-        }
-
-        // Those that are known to break this rule are tried first. That only saves time.
-        RuntimeMutant[] first = Array.FindAll(suspects, mutant => mutant.Killer is Killer.Plan plan && plan.Rules.Any(failure.Breaks));
-        if (first.Length == 0 || first.Length == suspects.Length)
-        {
-            first = suspects[..(suspects.Length / 2)];
-        }
-
-        foreach (RuntimeMutant[] part in (RuntimeMutant[][])[first, [.. suspects.Except(first)]])
-        {
-            if (await LiveAsync(part) is { } again && await TryCatchAsync(part, again))
+            RuntimeMutant[] part = LikeliestOf(group, failure);
+            if (await LiveAsync(part) is { } again)
             {
-                return true;
+                group = part;
+                failure = again;
+            }
+            else
+            {
+                group = [.. group.Except(part)];
+                suspects.RemoveAll(part.Contains);
             }
         }
 
-        return false;
+        suspects.Remove(group[0]);
+        if (await LiveAsync(group) is { } alone)
+        {
+            Finish(group[0], isCaught: true, $"is caught by seed {Seed} with '{alone.Rule}'");
+        }
     }
 
-    private Task<LifeFailure?> LiveAsync(RuntimeMutant[] mutants) => _product.LiveAsync($"{Seed}", mutants.Select(mutant => mutant.Name));
+    private Task<LifeFailure?> LiveAsync(IEnumerable<RuntimeMutant> mutants) =>
+        _product.LiveAsync($"{Seed}", mutants.Select(mutant => mutant.Name));
 
     private void Finish(RuntimeMutant mutant, bool isCaught, string outcome)
     {
