@@ -5,11 +5,14 @@ using RaftActors.Persistence.Format;
 using RaftActors.Persistence.Tests.Contract;
 using RaftActors.Persistence.Tests.Migration;
 using RaftActors.Persistence.Tests.Store;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 
 namespace RaftActors.Persistence.Tests.Records;
 
+/// <remarks>Alone, because it times writes, and a test of overload can stall the whole process.</remarks>
+[Collection(Alone.Name)]
 [Trait("Tier", "Extended")]
 public sealed class ManyIdsSpec(ITestOutputHelper output)
 {

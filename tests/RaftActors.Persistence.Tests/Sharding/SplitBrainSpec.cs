@@ -111,6 +111,9 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         }
 
         await _hosts.UntilServedByAsync(1, 2, 3);
+
+        // Connections that replace each other in a loop cause hundreds of these lines.
+        Assert.InRange(_hosts.Log.Count(line => $"{line.Message}".Contains("can be reached again", StringComparison.Ordinal)), 1, 100);
     }
 
     [Fact]

@@ -120,6 +120,9 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     /// <summary>True if the peer opened this connection, false if this node dialled it.</summary>
     public bool IsInbound { get; }
 
+    /// <summary>An outbound connection's turn in the <see cref="DialQueue"/>. It ends with the handshake, or with the connection.</summary>
+    public IDisposable? DialTurn { get; init; }
+
     /// <summary>The way out for everything written to this connection, which shares it between consensus frames and Akka.Remote.</summary>
     public Outbox Outbox { get; }
 
@@ -403,6 +406,7 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         else if (command == ControlPdu.Associate)
         {
             ReceiveHandshake(pdu);
+            DialTurn?.Dispose();
         }
         else if (command == ControlPdu.Disassociate && EndsAsShutdown)
         {
@@ -689,6 +693,7 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         }
 
         _connection.Disassociate("the association has ended", NoLogger.Instance);
+        DialTurn?.Dispose();
     }
 
     /// <summary>

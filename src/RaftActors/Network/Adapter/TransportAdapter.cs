@@ -25,6 +25,8 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     private static readonly TimeSpan AkkaDefaultPause = TimeSpan.FromSeconds(120);
     private static readonly ConditionalWeakTable<ActorSystem, TransportAdapter> BySystem = new();
 
+    private readonly DialQueue _dials = new();
+
     private ICancelable? _ticks;
     private volatile bool _isShutDown;
 
@@ -100,7 +102,13 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
         Endpoint peer = Endpoint.Of(remoteAddress);
+        IDisposable turn = await _dials.WaitForTurnAsync(peer).ConfigureAwait(false);
         Association[] existing = Associations.With(peer);
+        foreach (Association abandoned in existing.Where(a => a is { IsInbound: false, Origin: not null }))
+        {
+            abandoned.Close("Akka.Remote is opening another one");
+        }
+
         try
         {
             if (_isCopy)
@@ -108,13 +116,14 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
                 throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {CopyMarker.Reason}.");
             }
 
-            Association association = new(this, await DialAsync(remoteAddress, peer).ConfigureAwait(false), peer);
+            Association association = new(this, await DialAsync(remoteAddress, peer).ConfigureAwait(false), peer) { DialTurn = turn };
             return association.Admit(peer) is { } refusal
                 ? throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {refusal}.")
                 : association;
         }
         catch (Exception e)
         {
+            turn.Dispose();
             Associations.RecordFailure(peer, e.GetBaseException().Message);
 
             // Akka.Remote only reads from the connection of a peer that has reconnected, and dials back for ever. After this failure it
