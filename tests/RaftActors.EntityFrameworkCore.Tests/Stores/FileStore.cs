@@ -17,7 +17,13 @@ internal sealed class FileStore : Store
         : base(name, new SqliteConnection($"Data Source={folder.File("plain.db")};Cache=Shared;Pooling=False"), autocommits) =>
         _folder = folder;
 
-    public override DbContextOptionsBuilder ConnectSeparately(DbContextOptionsBuilder builder) => builder.UseSqlite(ConnectionString);
+    public override DbContextOptionsBuilder ConnectSeparately(DbContextOptionsBuilder builder)
+    {
+        // The migrator's suite migrates in parallel. EF Core opens the file read-only to see whether it exists, and a writer that joins
+        // the cache of that connection cannot write.
+        SqliteCacheMode cache = UseConnectionString ? SqliteCacheMode.Private : SqliteCacheMode.Shared;
+        return builder.UseSqlite(new SqliteConnectionStringBuilder(ConnectionString) { Cache = cache }.ToString());
+    }
 
     public override async ValueTask DisposeAsync()
     {
