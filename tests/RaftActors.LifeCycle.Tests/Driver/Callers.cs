@@ -16,6 +16,9 @@ internal sealed partial class Callers(Cluster cluster, Clients clients)
 
     private const double RecoverySeconds = 45;
 
+    // A failed whole backup is retried after ten times its duration, and health rightly names it until then.
+    private const double BackupRetrySeconds = 300;
+
     private double Now => cluster.Trace.Elapsed.TotalSeconds;
 
     public static async Task<(HealthStatus Readiness, bool IsLive, string Reason)> HealthOfAsync(ServiceNode node)
@@ -79,12 +82,15 @@ internal sealed partial class Callers(Cluster cluster, Clients clients)
     /// <summary>Once a cause is gone, every node must soon say so.</summary>
     public Task AwaitHealthAsync()
     {
-        double deadline = Now + RecoverySeconds;
+        double start = Now;
         return Task.WhenAll(cluster.Nodes.Select(async node =>
         {
             while (await HealthOfAsync(node) is var health
                 && (health.Readiness != HealthStatus.Healthy || cluster.Incidents.HasUnreportedFailure))
             {
+                bool awaitsBackup = health.Readiness == HealthStatus.Degraded
+                    && health.Reason.Contains("has failed, and is retried", StringComparison.Ordinal);
+                double deadline = start + (awaitsBackup ? BackupRetrySeconds : RecoverySeconds);
                 ViolationException.ThrowUnless(Now < deadline, CallerModel.TooBad, () => $"{node} does not recover: {health.Reason}");
                 await EventLoop.DelayAsync(1);
             }
