@@ -76,14 +76,15 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
     /// <summary>After this time, a test counts as hung.</summary>
     private string HangTimeout()
     {
+        // One test of these projects may wait for many lives, such as a whole hunt for mutants. Each life has a limit of its own.
+        bool runsLives = project.Name is "RaftActors.LifeCycle.Tests" or "RaftActors.Mutants.Tests";
         if (!options.Tiers.HasFlag(Tiers.Extended))
         {
-            return "10m";
+            return runsLives ? "30m" : "10m";
         }
 
-        // The test of the mutant that is caught last may wait for the whole hunt, whose lives have a limit of their own. Elsewhere, the
-        // longest test publishes for four platforms and then runs under an emulator.
-        return project.Name == "RaftActors.Mutants.Tests" ? "4h" : "45m";
+        // The longest other test publishes for four platforms and then runs under an emulator.
+        return runsLives ? "4h" : "45m";
     }
 
     private ProcessStartInfo TestCommand(RecordedTest[] resumed)
