@@ -32,8 +32,7 @@ public sealed class CrossedConnectionsSpec
 
         using TcpClient abandoned = new();
         await abandoned.ConnectAsync(IPAddress.Loopback, AddressOf(node).Port!.Value, late.Token);
-        byte[] handshake = PduOf(peer);
-        await abandoned.GetStream().WriteAsync((byte[])[.. BitConverter.GetBytes(handshake.Length), .. handshake], late.Token);
+        await abandoned.GetStream().WriteAsync(FrameOf(peer), late.Token);
         Assert.NotEqual(0, await abandoned.GetStream().ReadAsync(new byte[1024], late.Token));
         if (nodeDials)
         {

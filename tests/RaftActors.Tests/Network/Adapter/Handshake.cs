@@ -10,6 +10,13 @@ internal static class Handshake
 {
     public static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
 
+    /// <summary>The handshake with its length in front, as it is written to a socket.</summary>
+    public static byte[] FrameOf(ActorSystem system)
+    {
+        byte[] pdu = PduOf(system);
+        return [.. BitConverter.GetBytes(pdu.Length), .. pdu];
+    }
+
     public static byte[] PduOf(ActorSystem system)
     {
         Address address = AddressOf(system);

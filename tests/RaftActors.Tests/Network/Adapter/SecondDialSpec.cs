@@ -22,10 +22,10 @@ public sealed class SecondDialSpec : IAsyncLifetime, IDisposable
     public async Task First_connection_must_finish_its_handshake_and_be_closed_by_this_side()
     {
         using TcpClient accepted = await _peer.AcceptTcpClientAsync();
-        byte[] handshake = Handshake.PduOf(_node);
+        byte[] handshake = Handshake.FrameOf(_node);
 
         Task<AssociationHandle> second = DialAsync();
-        await accepted.GetStream().WriteAsync((byte[])[.. BitConverter.GetBytes(handshake.Length), .. handshake]);
+        await accepted.GetStream().WriteAsync(handshake);
         await second.WaitAsync(Poll.Limit);
 
         Assert.Equal([typeof(InboundPayload), typeof(Disassociated)], _first.Events.Select(ev => ev.GetType()));
