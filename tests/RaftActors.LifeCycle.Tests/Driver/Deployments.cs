@@ -177,12 +177,15 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         ? Task.WhenAll(cluster.Model.Streams.Select(stream => CheckNewTypesAsync(stream.Name)))
         : Task.CompletedTask;
 
-    /// <summary>Without a version and without snapshots, only its commands show that a log was written for a state in memory.</summary>
+    /// <summary>
+    /// A state without snapshots mostly starts with a version. Its recorded build then looks like one on disk, so only its commands show
+    /// that the log was written for a state in memory.
+    /// </summary>
     private static int FirstVersion(Cluster cluster) => cluster.Plan switch
     {
         { IsOnDisk: true } => 1,
         var plan when !plan.Setup.HasFlag(Setup.Brief) => 0,
-        { App.State: StateKind.Bare } => cluster.OneOf(0, 0, 0, 1),
+        { App.State: StateKind.Bare } => cluster.OneOf(0, 1, 1, 1),
         _ => cluster.OneOf(0, 1),
     };
 
