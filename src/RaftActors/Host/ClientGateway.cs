@@ -416,6 +416,22 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     {
         public IActorRef Client => caller.Client;
 
+        /// <summary>
+        /// A member that is offline, as after a disk error, says nothing about the query. So the client may retry, as it does with a write:
+        /// another member can answer, or this one after its restart.
+        /// </summary>
+        public override void Abandon(string reason, RefusalCode code)
+        {
+            if (code == RefusalCode.StreamFailed)
+            {
+                Answer(new ReadFailed(reason, LastLeader, CanRetry: true));
+            }
+            else
+            {
+                base.Abandon(reason, code);
+            }
+        }
+
         protected override void OnStillRunning()
         {
             if (RunDeadline > TimeSpan.Zero)

@@ -53,14 +53,7 @@ public sealed class RemoteReadingSpec
         await cluster.StartAllAsync();
         await cluster.ElectAsync();
         int outsider = cluster.NewOutsider();
-        string remoting = $$"""
-            akka.actor.provider = remote
-            raft-actors.stream-defaults.stop-timeout = 200ms
-            akka.remote.dot-netty.tcp { hostname = "{{cluster.HostName}}", port = {{cluster.Port(outsider)}} }
-            """;
-        IServiceProvider outside = await cluster.StartHostAsync(outsider, null, (akka, _) => akka
-            .AddHocon(remoting, HoconAddMode.Prepend)
-            .WithRaftClient<Note>("notes", c => (c.Members, c.Timeout) = ([cluster.Address(1)], Poll.Limit)));
+        IServiceProvider outside = await StartClientAsync(cluster, outsider);
         IActorRef client = outside.GetRequiredService<IRequiredActor<Note>>().ActorRef;
         int queries = 0;
         Task<int> waiting = client.WaitForAsync(new NoteCount(), count => Interlocked.Increment(ref queries) > 0 && count > 0);
@@ -92,6 +85,35 @@ public sealed class RemoteReadingSpec
     }
 
     [Fact]
+    public async Task Wait_and_subscription_of_a_client_must_outlast_disk_errors_on_two_members()
+    {
+        await using VirtualHosts cluster = new(3, streams: akka => akka.WithRaftStream<Notes>("notes"));
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        IServiceProvider outside = await StartClientAsync(cluster, cluster.NewOutsider());
+        IActorRef client = outside.GetRequiredService<IRequiredActor<Note>>().ActorRef;
+        int[] nodes = await cluster.LeaderOfNotesFirstAsync();
+        int[] followers = nodes[1..];
+        Array.ForEach(followers, node => cluster.MachineOf(node).IsDiskBroken = true);
+        await Assert.ThrowsAnyAsync<RaftActorsException>(() => cluster.Notes(nodes[0]).ProposeAsync(new Note("in doubt")));
+        foreach (int node in followers)
+        {
+            Assert.Equal(StreamHealth.Failed, (await cluster.Notes(node).Stream.GetStatusAsync()).Health);
+        }
+
+        Task<int> waiting = client.WaitForAsync(new NoteCount(), count => count > 0);
+        Task<bool> followed = client.SubscribeAsync<Note>().AnyAsync(applied => applied.Command.Text == "after").AsTask();
+        await Task.Delay(2 * Poll.Limit);
+        Assert.False(waiting.IsCompleted || followed.IsCompleted, $"{waiting.Exception ?? followed.Exception}");
+
+        await cluster.StopAsync(followers);
+        await Task.WhenAll(followers.Select(node => cluster.StartAsync(node)));
+        await cluster.Notes(nodes[0]).WriteAsync<Note, object?>(new Note("after"));
+        Assert.InRange(await waiting.WaitAsync(Poll.Limit), 1, 2);
+        Assert.True(await followed.WaitAsync(Poll.Limit));
+    }
+
+    [Fact]
     public async Task Subscription_and_wait_must_end_with_their_client()
     {
         await using VirtualHosts cluster = new(1, streams: akka => akka.WithRaftStream<Notes>("notes"));
@@ -109,5 +131,18 @@ public sealed class RemoteReadingSpec
         Assert.False(await any.WaitAsync(Poll.Limit));
         await Assert.ThrowsAsync<QueryFailedException>(() => never.WaitAsync(Poll.Limit));
         await Assert.ThrowsAsync<QueryFailedException>(() => client.WaitForAsync(new NoteCount(), _ => true).WaitAsync(Poll.Limit));
+    }
+
+    /// <summary>Starts a host that has no member, and a client of the stream <c>notes</c>.</summary>
+    private static Task<IServiceProvider> StartClientAsync(VirtualHosts cluster, int outsider)
+    {
+        string remoting = $$"""
+            akka.actor.provider = remote
+            raft-actors.stream-defaults.stop-timeout = 200ms
+            akka.remote.dot-netty.tcp { hostname = "{{cluster.HostName}}", port = {{cluster.Port(outsider)}} }
+            """;
+        return cluster.StartHostAsync(outsider, null, (akka, _) => akka
+            .AddHocon(remoting, HoconAddMode.Prepend)
+            .WithRaftClient<Note>("notes", c => (c.Members, c.Timeout) = ([.. cluster.Founders.Select(cluster.Address)], Poll.Limit)));
     }
 }
