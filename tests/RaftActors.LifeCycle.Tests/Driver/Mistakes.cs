@@ -18,6 +18,9 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     // Calls time out, and then fail for longer than a healthy node may let them.
     private const double Outage = 20;
 
+    // Leaders that still move after this many are no longer being balanced.
+    private const int MaxOutages = 3;
+
     private static readonly Damage Degrades = new() { Worst = _ => HealthStatus.Degraded };
 
     private readonly FatalMistakes _fatal = new(cluster, tool, clients, bad, callers);
@@ -192,11 +195,35 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     private Task StopReadersAsync() => callers.WitnessAsync(Degrades, async () =>
     {
         cluster.Broker.IsAway = true;
-        await EventLoop.DelayAsync(Outage);
+
+        // A new leader's reader gets its own ten seconds. So the outage goes on if the balancing of the leaders has moved one.
+        for (int round = 0; round < MaxOutages; round++)
+        {
+            Term[] terms = LeadingTermsOfVictims();
+            await EventLoop.DelayAsync(Outage);
+            if (terms.SequenceEqual(LeadingTermsOfVictims()))
+            {
+                break;
+            }
+        }
+
         await MustSayAsync(
             [await cluster.MemberAsync(cluster.VictimOf(0), 0), await cluster.MemberAsync(cluster.VictimOf(1), 0)], "reader");
         cluster.Broker.IsAway = false;
     });
+
+    /// <summary>For each member of the two streams, the term in which it leads, or zero.</summary>
+    private Term[] LeadingTermsOfVictims()
+    {
+        string[] names = [IAppClient.FullNameOf(cluster.VictimOf(0)), IAppClient.FullNameOf(cluster.VictimOf(1))];
+        return
+        [
+            .. from node in cluster.Running
+               from link in node.Streams.Links
+               where names.Contains(link.Definition.Name)
+               select link.Status.Leading.Current,
+        ];
+    }
 
     private static HealthStatus WorstFor(string name) => name == IAppClient.Orders ? HealthStatus.Unhealthy : HealthStatus.Degraded;
 

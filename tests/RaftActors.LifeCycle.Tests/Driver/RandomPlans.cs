@@ -159,8 +159,8 @@ internal static class RandomPlans
             ~(Disturbance.Storm | Disturbance.Churn | Disturbance.Rollout | Disturbance.FatalCommand | Disturbance.Doubt),
 
         // These choose the build themselves.
-        (>= Procedure.Deploy and <= Procedure.RollBack) or Procedure.DeployMove or Procedure.AddStream or Procedure.SlowMigration =>
-            ~Disturbance.Rollout,
+        (>= Procedure.Deploy and <= Procedure.RollBack) or Procedure.DeployMove or Procedure.AddStream or Procedure.SlowMigration
+            or Procedure.Misconfigure => ~Disturbance.Rollout,
 
         // These check that innocent callers succeed, which a second fault would excuse. Storms have their mistakes and faults together.
         > Procedure.Storm => Disturbance.None,

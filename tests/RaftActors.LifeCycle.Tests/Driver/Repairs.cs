@@ -109,7 +109,10 @@ internal sealed partial class Repairs(
     {
         string name = pick % 2 == 0 ? IAppClient.Orders : cluster.Model.Streams.Last().Name;
         string stream = IAppClient.FullNameOf(name);
-        await clients.WriteAsync(name, CommandKind.PlantBugs);
+
+        // If the answer is lost, the timers may stop the stream before the repetition, which then has to wait for the skip.
+        Task planting = clients.WriteAsync(name, CommandKind.PlantBugs);
+        await Task.WhenAny(planting, EventLoop.DelayAsync(30));
         await EventLoop.DelayAsync(10);
         await SkipFailedAsync(stream, " --all");
 
@@ -123,6 +126,8 @@ internal sealed partial class Repairs(
                 await EventLoop.DelayAsync(10);
             }
         }
+
+        await planting;
     }
 
     /// <summary>A restore to a moment before those timers have fired brings them back. Any that it has skipped must stay so.</summary>
