@@ -115,6 +115,9 @@ internal sealed partial class MomentRestores(
     [GeneratedRegex(@"that can be restored (?:is|are) (?<1>\S+Z)(?: and (?<1>\S+Z))?")]
     private static partial Regex NearestTimes();
 
+    [GeneratedRegex(@"a gap at \S+ in (?<1>\S+): the folder may lack")]
+    private static partial Regex GapInOneStream();
+
     [GeneratedRegex(@"(?m)^  node-\S+: ")]
     private static partial Regex OfferedHistory();
 
@@ -202,7 +205,7 @@ internal sealed partial class MomentRestores(
         string refusal = result.Output;
         DateTimeOffset[] nearest = [.. NearestTimes().Match(refusal).Groups[1].Captures.Select(time => Parse(time.Value))];
         DateTimeOffset promised = PromisedFor(moment);
-        if (result.ExitCode != 0 && !MayBeRefused(moment, nearest))
+        if (result.ExitCode != 0 && !MayBeRefused(moment, nearest) && !IsGapOfDeletedTenant(refusal, nearest))
         {
             // The backups may end early if the service was idle or down until its last seconds. Then no write may be missing.
             ThrowUnless(nearest is [var end] && end < (moment ?? Now), "a restore is refused without a cause", () => refusal);
@@ -247,6 +250,15 @@ internal sealed partial class MomentRestores(
             || (moment is not null && (time < history.From + MaxLoss || isSlowStart || isAtEnd))
             || time < Now - Folder.Retention;
     }
+
+    /// <summary>
+    /// A node that dies loses the unsaved entries of a replica that it has deleted. It also loses the time of the deletion, so until its
+    /// restart the tenant may still have existed.
+    /// </summary>
+    private bool IsGapOfDeletedTenant(string refusal, DateTimeOffset[] nearest) =>
+        nearest is [var before, var after]
+        && GapInOneStream().Match(refusal) is { Success: true } gap
+        && Past.HasStopBesideDeletion(gap.Groups[1].Value, before, after);
 
     /// <summary>What was acknowledged up to this time must be restored, whatever the tool says about its precision.</summary>
     private DateTimeOffset PromisedFor(DateTimeOffset? moment) => moment is { } time

@@ -11,6 +11,8 @@ internal sealed class Past
 
     private readonly List<(DateTimeOffset From, DateTimeOffset Until)> _faults = [];
     private readonly List<(DateTimeOffset From, DateTimeOffset Until)> _folderFaults = [];
+    private readonly List<DateTimeOffset> _stops = [];
+    private readonly List<(string Tenant, DateTimeOffset From, DateTimeOffset Until)> _deletions = [];
 
     /// <summary>Oldest first. Each lasts until the next begins.</summary>
     public List<History> Histories { get; } = [];
@@ -19,7 +21,7 @@ internal sealed class Past
     public TimeSpan ClockError { get; private set; }
 
     /// <summary>When a node has last stopped, or was killed.</summary>
-    public DateTimeOffset LastStop { get; private set; }
+    public DateTimeOffset LastStop => _stops.LastOrDefault();
 
     private static DateTimeOffset Now => DateTimeOffset.UtcNow;
 
@@ -30,8 +32,11 @@ internal sealed class Past
     public void OnNodeStopped()
     {
         OnFault(0);
-        LastStop = Now;
+        _stops.Add(Now);
     }
+
+    /// <summary>The deletion of a tenant has been acknowledged.</summary>
+    public void OnTenantDeleted(string fullName, DateTimeOffset began) => _deletions.Add((fullName, began, Now));
 
     /// <summary>A fault begins that lasts so long.</summary>
     public void OnFault(double seconds) => _faults.Add((Now, Now.AddSeconds(seconds)));
@@ -47,6 +52,11 @@ internal sealed class Past
     public History HistoryAt(DateTimeOffset time) => Histories.FindLast(history => history.From <= time) ?? Histories[0];
 
     public bool HasFault(DateTimeOffset from, DateTimeOffset until) => _faults.Exists(f => f.From <= until && f.Until >= from);
+
+    /// <summary>Whether a node has stopped between these times, and the tenant was being deleted between them too.</summary>
+    public bool HasStopBesideDeletion(string tenant, DateTimeOffset from, DateTimeOffset until) =>
+        _stops.Exists(stop => stop >= from && stop <= until)
+        && _deletions.Exists(deletion => deletion.Tenant == tenant && deletion.From <= until && deletion.Until >= from);
 
     /// <summary>The folder of a node that stops within seconds of its first backup may look like another cluster's.</summary>
     public bool HasEarlyFault(History history) => HasFault(history.From, history.From + FirstBackups);

@@ -98,9 +98,11 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
         (int acknowledged, bool isForced) = (tenant.MinCount, cluster.Broker.IsAway);
         cluster.Trace.Note($"  {name} is deleted");
         cluster.Model.Changing(name);
+        DateTimeOffset began = DateTimeOffset.UtcNow;
         await Cluster.RetryAsync(
             "a tenant cannot be deleted", () => cluster.AnyNode().CallAsync(client => client.DeleteAsync(name, isForced)));
         cluster.Model.Deleted(name);
+        cluster.Past.OnTenantDeleted(IAppClient.FullNameOf(name), began);
         int published = cluster.Broker.HighestOf(id);
         ThrowUnless(isForced || published >= acknowledged, "an event is not published", () => $"{published} of {acknowledged} in {name}");
         ThrowUnless(!await IsListedAsync(name), "deleted tenant is listed", () => name);
