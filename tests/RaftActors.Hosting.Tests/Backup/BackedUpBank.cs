@@ -20,7 +20,8 @@ internal sealed class BackedUpBank : IAsyncDisposable
     /// <param name="isShared">False for a folder on each node.</param>
     /// <param name="retention">As appsettings.json has it.</param>
     /// <param name="snapshotEvery">After so many entries, a log is compacted.</param>
-    public BackedUpBank(int nodes = 3, bool isShared = true, string retention = "7d", int snapshotEvery = 20)
+    /// <param name="settings">More settings of all streams, as HOCON.</param>
+    public BackedUpBank(int nodes = 3, bool isShared = true, string retention = "7d", int snapshotEvery = 20, string settings = "")
     {
         _isShared = isShared;
         Hosts = new VirtualHosts(
@@ -46,7 +47,10 @@ internal sealed class BackedUpBank : IAsyncDisposable
             })
         {
             Timeouts = HostCluster.ProductDefaults,
-            Settings = $"raft-actors.stream-defaults {{ snapshot-every-entries = {snapshotEvery}, snapshot-reserved-entries = 2 }}",
+            Settings = $$"""
+                raft-actors.stream-defaults { snapshot-every-entries = {{snapshotEvery}}, snapshot-reserved-entries = 2 }
+                raft-actors.stream-defaults { {{settings}} }
+                """,
         };
     }
 

@@ -67,6 +67,21 @@ public sealed class PointInTimeSpec
     }
 
     [Fact]
+    public async Task A_stream_whose_state_machine_stops_before_its_first_backup_must_have_its_writes_saved()
+    {
+        await using BackedUpBank bank = await new BackedUpBank(settings: "stop-on-exception = on").StartAsync();
+        (long balance, _) = await bank.DepositAsync(3);
+        Assert.False(Directory.Exists(bank.Folder) && bank.Files("*.raftlog").Length > 0, "The first backup has come too early.");
+        await Assert.ThrowsAnyAsync<RaftActorsException>(() => bank.ProposeAsync(long.MaxValue));
+        await WaitAsync(10);
+        Assert.Equal(StreamHealth.Failed, (await bank.Hosts.Stream(1, Main).GetStatusAsync()).Health);
+
+        await bank.RestoreAsync();
+
+        Assert.Equal(balance, await bank.BalanceAsync());
+    }
+
+    [Fact]
     public async Task A_cluster_that_stops_in_order_must_leave_every_write_in_the_folder()
     {
         await using BackedUpBank bank = await new BackedUpBank().StartAsync();

@@ -48,6 +48,9 @@ internal readonly record struct BackupPosition
     /// </summary>
     public required TimeSpan KnownUntil { get; init; }
 
+    /// <summary>True if the member's state machine has stopped, so that it will not become up to date by itself.</summary>
+    public required bool HasStoppedApplying { get; init; }
+
     /// <summary>True if the member is the stream's leader.</summary>
     public required bool Leads { get; init; }
 

@@ -66,6 +66,7 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
             HasSnapshot = core.Snapshot is not null,
             Term = isUpToDate ? core.Term : Term.Zero,
             KnownUntil = KnownUntil(),
+            HasStoppedApplying = health.HasStoppedApplying,
             Leads = core.Role == Role.Leader,
             LastAtElection = _election.Last,
             IsTyped = machine.Traits.IsTyped,

@@ -232,6 +232,13 @@ internal sealed class StreamBackups(
     /// </summary>
     private bool HasLogFromStart => (!_position.HasSnapshot && _position.Base == LogIndex.Zero) || IsInTail(0);
 
+    /// <summary>
+    /// True if the member may begin a chain, a range of saved entries. It does so when it is up to date with a leader. A member that has
+    /// ended, or whose state machine has stopped, will not get there, so it begins one if it has its whole log. Otherwise its acknowledged
+    /// writes would stay unsaved, and a restore would not know that the stream existed.
+    /// </summary>
+    private bool MayBeginChain => Term > 0 || ((stream.Link.Gate.Ended || _position.HasStoppedApplying) && HasLogFromStart);
+
     /// <summary>Reads the position that the member's actor has published last, and starts afresh if the stream's key has changed.</summary>
     /// <returns>False if the member has nothing to back up: it has not started, is log-only, or has no committed entry.</returns>
     public bool RefreshPosition()
@@ -317,8 +324,8 @@ internal sealed class StreamBackups(
     /// </summary>
     public bool IsDue(TimeSpan now, bool isFinal)
     {
-        // A running member that has found no chain can begin one only when it is up to date with a leader.
-        bool maySave = _chain is not null || Term > 0 || !_hasReadFolder || stream.Link.Gate.Ended;
+        // A running member that has found no chain has to wait until it may begin one.
+        bool maySave = _chain is not null || !_hasReadFolder || stream.Link.Gate.Ended || MayBeginChain;
         if (!maySave)
         {
             return false;
@@ -459,8 +466,8 @@ internal sealed class StreamBackups(
 
     /// <summary>
     /// Chooses the chain (a range of saved entries without a gap) that this stream's next entries are appended to: the current one, else
-    /// one that a node has saved. If neither can be continued, it begins a new one, provided that entries are due and the member is up to
-    /// date with a leader, or has stopped with its whole log. Otherwise the current chain stays, which may be null.
+    /// one that a node has saved. If neither can be continued, it begins a new one, provided that entries are due and
+    /// <see cref="MayBeginChain"/> holds. Otherwise the current chain stays, which may be null.
     /// </summary>
     private Chain? ChooseChain(Chain[] saved, bool isDue, long date)
     {
@@ -474,8 +481,7 @@ internal sealed class StreamBackups(
             return savedByAnyNode;
         }
 
-        bool mayBeginChain = isDue && (Term > 0 || (stream.Link.Gate.Ended && HasLogFromStart));
-        return mayBeginChain ? BeginChain(saved.LastOrDefault(), date) : _chain;
+        return isDue && MayBeginChain ? BeginChain(saved.LastOrDefault(), date) : _chain;
     }
 
     /// <summary>

@@ -52,7 +52,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     public Func<string?> Warnings { get; set; } = static () => null;
 
     /// <summary>It has a leader, and applies what that has committed.</summary>
-    public bool IsUpToDate => !node.Core.Leader.IsNone && _hasCaughtUp && !IsFarBehind && applying.Failure is null && HasJoinedLeader;
+    public bool IsUpToDate => !node.Core.Leader.IsNone && _hasCaughtUp && !IsFarBehind && !HasStoppedApplying && HasJoinedLeader;
+
+    /// <summary>Its state machine has failed or diverged. It still votes and stores the log.</summary>
+    public bool HasStoppedApplying => applying.Failure is not null;
 
     /// <summary>It leads, or has committed an entry of its leader's term, and all that the leader had at their first contact.</summary>
     private bool HasJoinedLeader => node.Core.Role == Role.Leader
