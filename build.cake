@@ -112,6 +112,11 @@ Task("Simulate").Does(() =>
         var (start, count) = (Argument("seed", Random.Shared.Next(1, 1_000_000_000)), Argument("seeds", 1000));
         var which = Argument("plan", "") is { Length: > 0 } plan ? $"--plan \"{plan}\"" : $"--seed {start} --seeds {count}";
         var switches = string.Concat(new[] { "keep-going", "steps" }.Where(name => HasArgument(name)).Select(name => $" --{name}"));
+
+        // A process spends its first minute compiling, and takes up to 2 GB. The coverage is that of one process.
+        var memory = (int)(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >> 30);
+        var worthwhile = Math.Max(1, new[] { System.Environment.ProcessorCount, count / 10, memory / 2 }.Min());
+        if (!HasArgument("plan") && !HasArgument("coverage")) switches += $" --jobs {Argument("jobs", worthwhile)}";
         const string Report = "artifacts/simulation/coverage.xml";
         var collector = !HasArgument("coverage") ? ""
             : $"tool exec dotnet-coverage@18.12.0 --yes -- collect -s {Lives}/Coverage/settings.xml -f cobertura -o {Report} -- dotnet ";

@@ -24,7 +24,7 @@ targets() {
                       --seeds=N --seed=S --faults=all|network|storage|time|crashes|operators|features|calm
                       --life (instead, 1,000 lives of a hosted service through all procedures) --plan=TEXT (repeat one)
                       --keep-going (after a failed life) --steps (write every step of a life to a file)
-                      --coverage (measure which branches the lives reach)
+                      --jobs=N (lives at once; by default one for each core) --coverage (measure which branches the lives reach)
   ./build.sh bench    the whole benchmark: three processes, every load, journal and failure; table and plot under artifacts/bench
                       --seconds=S --runs=N --postgresql=CONNECTION
   ./build.sh soak     an hour of load and faults on three processes: checks the data, and fails if something keeps growing (Linux)

@@ -11,6 +11,9 @@ public sealed class LifeProcess : IDisposable
     /// <summary>The assembly of the life-cycle program, or of a copy.</summary>
     public string Program { get; init; } = Path.Combine(AppContext.BaseDirectory, "RaftActors.LifeCycle.Tests.dll");
 
+    /// <summary>The folder for the traces of failed lives.</summary>
+    public string Traces { get; init; } = Path.Combine(Repository.Root, "artifacts", "simulation");
+
     public async Task RunAsync(params IEnumerable<string> plans)
     {
         foreach (string plan in plans)
@@ -42,16 +45,25 @@ public sealed class LifeProcess : IDisposable
         }
     }
 
+    /// <summary>Like <see cref="ReportOnAsync"/>, but a process that ends or hangs fails this life. The next life gets a new one.</summary>
+    public async Task<string> ReportOnLifeOrCrashAsync(string plan)
+    {
+        try
+        {
+            return await ReportOnAsync(plan);
+        }
+        catch (Exception e) when (e is IOException or TimeoutException)
+        {
+            return $"FAILED {plan}\n  the process has ended or hangs: {e.Message}";
+        }
+    }
+
     public void Dispose()
     {
         _process?.Dispose();
         _process = null;
     }
 
-    private TestProcess Start()
-    {
-        string traces = Path.Combine(Repository.Root, "artifacts", "simulation");
-        return TestProgram.Dotnet(Program, "--plans-from-input", "--keep-going", "--out", traces)
-            .LongRunning(TimeSpan.FromMinutes(8)).Start();
-    }
+    private TestProcess Start() =>
+        TestProgram.Dotnet(Program, "--plans-from-input", "--keep-going", "--out", Traces).LongRunning(TimeSpan.FromMinutes(8)).Start();
 }

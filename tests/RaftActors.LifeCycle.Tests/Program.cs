@@ -5,7 +5,7 @@ using RaftActors.LifeCycle.Tests.Soak;
 
 namespace RaftActors.LifeCycle.Tests;
 
-/// <summary>Runs lives of a service, one after the other, and prints a line for each. See docs/internals/simulation.md.</summary>
+/// <summary>Runs lives of a service, and prints a line for each. See docs/internals/simulation.md.</summary>
 internal static class Program
 {
     public static int Main(string[] args)
@@ -17,10 +17,11 @@ internal static class Program
         Option<bool> keepGoing = new("--keep-going") { Description = "Go on after a failure, and do not shrink it." };
         Option<bool> steps = new("--steps") { Description = "Write every step and packet to a file, to find where two runs part." };
         Option<bool> fromInput = new("--plans-from-input") { Description = "Read a plan or a seed from each line, up to an empty one." };
+        Option<int> jobs = new("--jobs") { Description = "How many processes run the lives.", DefaultValueFactory = _ => 1 };
         Option<bool> list = new("--list") { Description = "Print the plans, and do not run them." };
         RootCommand command = new("Takes a service through its whole life, in virtual time.")
         {
-            seed, seeds, plans, fromInput, traces, keepGoing, steps, list, SoakCommand.Create(), CoverageCommand.Create(),
+            seed, seeds, plans, fromInput, traces, keepGoing, steps, jobs, list, SoakCommand.Create(), CoverageCommand.Create(),
         };
         command.SetAction(parsed =>
         {
@@ -35,7 +36,22 @@ internal static class Program
                     return 0;
                 }
 
-                return new LifeRunner(parsed.GetValue(traces)!, parsed.GetValue(steps)).Run(all, parsed.GetValue(keepGoing)) ? 0 : 1;
+                if (parsed.GetValue(jobs) < 1)
+                {
+                    throw new FormatException("--jobs must be at least 1.");
+                }
+
+                string folder = parsed.GetValue(traces)!;
+                LifeRunner runner = new(folder, parsed.GetValue(steps));
+
+                // Only this process writes steps, and switches mutants on.
+                if (parsed.GetValue(jobs) == 1 || parsed.GetValue(steps) || parsed.GetValue(fromInput))
+                {
+                    return runner.Run(all, parsed.GetValue(keepGoing)) ? 0 : 1;
+                }
+
+                LifePool pool = new(Console.Out, folder) { Jobs = parsed.GetValue(jobs), KeepsGoing = parsed.GetValue(keepGoing) };
+                return RunInPool(all, pool, runner) ? 0 : 1;
             }
             catch (FormatException e)
             {
@@ -44,6 +60,19 @@ internal static class Program
             }
         });
         return command.Parse(args).Invoke(new InvocationConfiguration { ProcessTerminationTimeout = null, Error = Console.Error });
+    }
+
+    /// <summary>Returns whether all have passed. A failure that ends the run is repeated in this process, which shrinks it.</summary>
+    private static bool RunInPool(IEnumerable<Plan> plans, LifePool pool, LifeRunner runner)
+    {
+        Plan[] failed = pool.RunAsync(plans).GetAwaiter().GetResult();
+        if (failed.Length > 0 && !pool.KeepsGoing)
+        {
+            Console.WriteLine("The first failure is now repeated and shrunk.");
+            runner.Run(failed[..1], keepGoing: false);
+        }
+
+        return failed.Length == 0;
     }
 
     private static IEnumerable<Plan> Draw(int first, int count) => count >= 1 && first <= int.MaxValue - count

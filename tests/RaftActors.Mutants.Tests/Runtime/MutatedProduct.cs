@@ -45,14 +45,7 @@ public sealed class MutatedProduct : IAsyncLifetime, IDisposable
     {
         const string Project = BuildOutput.LifeCycleProject;
         _lives ??= new LifeProcess { Program = Path.Combine(_libraries.CopyTestProject(Project), $"{Project}.dll") };
-        try
-        {
-            string report = await _lives.ReportOnAsync(request);
-            return report.StartsWith("passed", StringComparison.Ordinal) ? null : new LifeFailure(report);
-        }
-        catch (Exception e) when (e is IOException or TimeoutException)
-        {
-            return new LifeFailure($"FAILED {request}\n  the process has ended or hangs: {e.Message}");
-        }
+        string report = await _lives.ReportOnLifeOrCrashAsync(request);
+        return report.StartsWith("passed", StringComparison.Ordinal) ? null : new LifeFailure(report);
     }
 }
