@@ -76,7 +76,9 @@ public sealed class PointInTimeSpec
         await WaitAsync(10);
         Assert.Equal(StreamHealth.Failed, (await bank.Hosts.Stream(1, Main).GetStatusAsync()).Health);
 
-        await bank.RestoreAsync();
+        // No stopped member can confirm that nothing else was acknowledged.
+        Expect(await bank.TryRestoreAsync(), 2, "have a gap at .* in main");
+        await bank.RestoreAsync("--confirm", "restore despite 1 gap");
 
         Assert.Equal(balance, await bank.BalanceAsync());
     }
