@@ -3,7 +3,6 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.LifeCycle.Tests;
 
-[Trait("Tier", "Extended")]
 public sealed class LifePoolSpec : IDisposable
 {
     private static readonly Plan Failing = Plan.Parse("1 3 automatic 25 wal brief unsynced Storm+PowerLoss");
