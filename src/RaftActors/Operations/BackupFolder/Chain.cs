@@ -11,6 +11,9 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <param name="Bytes">About the size of the entries since that backup.</param>
 internal sealed record Chain(long Start, long End, Chain.WholeBackup? Whole, long Bytes)
 {
+    /// <summary>No entries, and no state to start from.</summary>
+    public static readonly Chain None = new(0, 0, null, 0);
+
     /// <summary>True if the two ranges of entries overlap or adjoin, so that their union has no gap.</summary>
     public bool Touches(Chain other) => Start <= other.End && other.Start <= End;
 

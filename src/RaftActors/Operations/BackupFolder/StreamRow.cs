@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Members;
 
@@ -81,6 +82,10 @@ internal sealed record StreamRow
     /// migrations it undoes, without reading the entries.
     /// </summary>
     public Migration[]? Migrations { get; init; }
+
+    /// <summary>True if the row only says that the stream exists and has a state. The node has saved nothing of it yet.</summary>
+    [JsonIgnore]
+    public bool IsPlaceholder => Chain == Chain.None && Term == 0;
 
     /// <summary>Returns the row without its runs, skips and migrations, which concern only its own file.</summary>
     public StreamRow WithoutEntries() => this with { Runs = null, Skips = null, Migrations = null };

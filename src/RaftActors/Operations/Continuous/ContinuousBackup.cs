@@ -357,6 +357,7 @@ internal sealed class ContinuousBackup
             }
         }
 
+        _streams.ForEach(stream => stream.ListIfUnsaved());
         _dormant.Prune(streams, now - _started.Now < StartTimeout);
         if (rows.Count > 0 || isRegular)
         {

@@ -3,8 +3,8 @@ using RaftActors.Internal.Operations.BackupFolder;
 namespace RaftActors.Internal.Operations.Continuous;
 
 /// <summary>
-/// The streams that this node has backed up and should run, but does not: they have not started yet, or cannot. The node's log files keep
-/// listing them, so that neither the retention nor a restore treats them as deleted. Only the backup loop uses it.
+/// The streams that this node should back up, but does not: they have not started yet, cannot start, or have saved nothing so far. The
+/// node's log files list them, so that neither the retention nor a restore treats them as absent. Only the backup loop uses it.
 /// </summary>
 internal sealed class DormantStreams(RaftStreams node)
 {
@@ -36,6 +36,15 @@ internal sealed class DormantStreams(RaftStreams node)
         // Other members may replace its whole backup, and nobody here would notice.
         _rows[row.Key.Id] = row with { Chain = new(row.Chain.End, row.Chain.End, null, 0), Term = 0, IsCopying = false };
         _unwritten.Add(row.Key.Id);
+    }
+
+    /// <summary>Begins to list a stream with this row, unless it is listed already.</summary>
+    public void AddIfUnlisted(StreamRow row)
+    {
+        if (!_rows.ContainsKey(row.Key.Id))
+        {
+            Add(row);
+        }
     }
 
     /// <summary>

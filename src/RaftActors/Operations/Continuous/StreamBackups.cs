@@ -218,6 +218,9 @@ internal sealed class StreamBackups(
     /// </summary>
     private bool IsLockStream => stream.Id == CopyStreams.Locks;
 
+    /// <summary>True if the member keeps only the log and no state, so that it backs up nothing.</summary>
+    private bool IsLogOnly => _position.Membership.Find(stream.NodeId) is { Kind: MemberKind.LogOnly };
+
     /// <summary>
     /// How much longer than usual entries may wait before they are saved. It is <see cref="LocksDelay"/> for the stream of the distributed
     /// locks while that runs and has saved entries before, because a restore ends all leases anyway. Otherwise it is zero. It is also zero
@@ -262,13 +265,26 @@ internal sealed class StreamBackups(
         _position = position;
         Key = KeyOf(position);
         Term = stream.Link.Gate.Node is null ? 0 : position.Term.Value;
-        if (position.Membership.Find(stream.NodeId) is { Kind: MemberKind.LogOnly })
+        if (IsLogOnly)
         {
             _tail.OnSaved(_tail.Marked);
             return false;
         }
 
         return position.Last > LogIndex.Zero;
+    }
+
+    /// <summary>
+    /// Has the node's log files list a stream that started with a log, until it has a range of saved entries. That may take long, as when
+    /// it has no leader, and a restore must report the gap. A tenant needs no such row, because its catalog lists it.
+    /// </summary>
+    public void ListIfUnsaved()
+    {
+        bool hasOlderState = _tail.Recovered > LogIndex.Zero && Key != default && !IsLogOnly;
+        if (hasOlderState && _chain is null && catalog is null)
+        {
+            dormant.AddIfUnlisted(NewRow(Chain.None));
+        }
     }
 
     /// <summary>
@@ -348,8 +364,8 @@ internal sealed class StreamBackups(
     {
         bool isDue = IsDue(now, isFinal);
         _hasReadFolder = true;
-        Chain[] saved =
-            [.. cluster.Select(node => node.Rows.GetValueOrDefault(Key)?.Chain).Append(_chain).OfType<Chain>().OrderBy(c => c.End)];
+        IEnumerable<Chain?> listed = cluster.Select(node => node.Rows.GetValueOrDefault(Key)?.Chain).Where(chain => chain != Chain.None);
+        Chain[] saved = [.. listed.Append(_chain).OfType<Chain>().OrderBy(chain => chain.End)];
         Chain? chosen = ChooseChain(saved, isDue, date);
         _cannotSaveRest = isDue && stream.Link.Gate.Ended && (chosen is null || !MayContinue(chosen));
         if (chosen is null)
@@ -580,17 +596,9 @@ internal sealed class StreamBackups(
         // Until a new leader has committed its log, it does not know how much of that its predecessor has acknowledged.
         bool mayLackCommit = follows ? now > _position.KnownUntil : inherited < _position.LastAtElection;
         bool isInDoubt = !isBehind && mayLackCommit;
-        return new StreamRow
+        return NewRow(chain) with
         {
-            Key = Key,
-            Chain = chain,
-            Name = stream.Definition.Name,
-            Catalog = catalog,
-            IsCatalog = stream.Definition.IsCatalog,
-            IsTyped = _position.IsTyped,
             SqliteVersion = stream.Link.Status.SqliteVersion,
-            MaxSqlSteps = stream.Link.Status.MaxSqlSteps,
-            Incarnation = _position.Incarnation,
             Durable = _position.Durable.Value,
             Term = isInDoubt ? 0 : Term,
             Slack = follows ? BackupFeed.FollowerSlack(stream.Link.Settings) : 0,
@@ -598,6 +606,19 @@ internal sealed class StreamBackups(
             IsCopying = AnnouncesClaim,
         };
     }
+
+    /// <summary>Builds a row that identifies the stream and this member, and promises nothing beyond the saved entries.</summary>
+    private StreamRow NewRow(Chain chain) => new()
+    {
+        Key = Key,
+        Chain = chain,
+        Name = stream.Definition.Name,
+        Catalog = catalog,
+        IsCatalog = stream.Definition.IsCatalog,
+        IsTyped = _position.IsTyped,
+        MaxSqlSteps = stream.Link.Status.MaxSqlSteps,
+        Incarnation = _position.Incarnation,
+    };
 
     /// <summary>
     /// Begins a new chain, the range of entries that the folder holds without a gap. With the log from its first entry on, the chain starts

@@ -186,6 +186,16 @@ internal sealed class History
             .SelectMany(static same => same.OrderBy(static timeline => timeline.Row.Key.Generation)),
     ];
 
+    /// <summary>
+    /// Drops those timelines of one stream id that are placeholders and begin after its backups. They come from a member with another
+    /// identity that never reaches a leader, such as one with an old disk, and must not count as the stream's newest timeline.
+    /// </summary>
+    private static IEnumerable<Timeline> WithoutStrayPlaceholders(IEnumerable<Timeline> stream)
+    {
+        long backedUpSince = stream.Min(static timeline => timeline.IsPlaceholder ? long.MaxValue : timeline.Begin);
+        return stream.Where(timeline => !timeline.IsPlaceholder || timeline.Begin < backedUpSince);
+    }
+
     /// <summary>When a tenant was deleted from its catalog; <see cref="long.MaxValue"/> if no deletion is known.</summary>
     private long DeletionOf(Timeline timeline) => Deletions.GetValueOrDefault(timeline.Id, long.MaxValue);
 
@@ -241,6 +251,7 @@ internal sealed class History
             .Where(static files => files.Any(static f => f.Row is not null))
             .Select(files => new Timeline([.. files], _unusable))
             .GroupBy(static timeline => timeline.Id)
+            .Select(WithoutStrayPlaceholders)
             .Select(InOrder)
             .OrderBy(static stream => stream[0].Id),
     ];

@@ -75,8 +75,8 @@ internal sealed class NodeFiles(string folder)
     /// <summary>The shortest retention that any of the node's log files reports, in milliseconds.</summary>
     public long Retention { get; private set; } = long.MaxValue;
 
-    /// <summary>True if a log file of the node describes a stream.</summary>
-    public bool HasRows => Streams.Values.Any(static stream => stream.Row is not null);
+    /// <summary>True if a log file of the node describes a stream with more than a placeholder.</summary>
+    public bool HasRows => Streams.Values.Any(static stream => stream.IsBackedUp);
 
     /// <summary>True if this node's log files list another node's folder as a peer, or build on a whole backup in it.</summary>
     public bool Names(string other) => Peers.Contains(other)
@@ -216,6 +216,12 @@ internal sealed class NodeFiles(string folder)
     /// </summary>
     private void AddTerms(StreamRow row)
     {
+        // A placeholder has neither a term nor an index, so it would make a restored stream look like one that was founded.
+        if (row.IsPlaceholder)
+        {
+            return;
+        }
+
         if (row.Term > 0)
         {
             Terms.Add((row.Key, row.Term));

@@ -16,6 +16,9 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
     /// <summary>The stream's latest row, without its entries; null if the node has only a whole backup of it.</summary>
     public StreamRow? Row { get; private set; }
 
+    /// <summary>True if any of the node's rows for the stream is more than a placeholder.</summary>
+    public bool IsBackedUp { get; private set; }
+
     /// <summary>The time of the earliest log file that has a row for the stream.</summary>
     public long FirstListed { get; private set; } = long.MaxValue;
 
@@ -65,6 +68,7 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
     {
         AddSqliteVersion(row);
         Row = row.WithoutEntries();
+        IsBackedUp |= !row.IsPlaceholder;
         FirstListed = Math.Min(FirstListed, time);
         UnreadableUntil = 0;
         Skips.AddRange(row.Skips ?? []);

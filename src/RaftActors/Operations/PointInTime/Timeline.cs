@@ -31,8 +31,10 @@ internal sealed class Timeline
     /// <param name="unusable">The paths of missing or damaged files, which are left out.</param>
     public Timeline(StreamFiles[] files, HashSet<string> unusable)
     {
-        StreamFiles latest = files.MaxBy(static f => f.LastListed)!;
+        // A node that has only placeholders knows nothing about the entries, so it must not extend the time that they can restore.
+        StreamFiles latest = files.MaxBy(static f => (f.IsBackedUp, f.LastListed))!;
         Row = latest.Row!;
+        IsPlaceholder = !latest.IsBackedUp;
         LastListed = latest.LastListed;
         _sqliteVersions = [.. files.SelectMany(static f => f.SqliteVersions)];
 
@@ -65,6 +67,9 @@ internal sealed class Timeline
     /// The latest description of the stream in a log file's header, with its name and catalog, from the node that listed it last.
     /// </summary>
     public StreamRow Row { get; }
+
+    /// <summary>True if the nodes have only noted that the stream exists, and none has begun to back it up.</summary>
+    public bool IsPlaceholder { get; }
 
     public StreamId Id => new(Row.Key.Id);
 
