@@ -55,8 +55,13 @@ public sealed class RememberedEntitiesSpec(ITestOutputHelper output)
         await using ShardedHosts hosts = new() { Shards = 100 };
         await hosts.StartNodesAsync(1, 2, 3);
         await hosts.UntilMembersAsync(1, 2, 3);
+
+        // If one node registers late, sharding moves shards to it meanwhile, and those drop messages.
         await Parallel.ForAsync(
-            0, Count, new ParallelOptions { MaxDegreeOfParallelism = 500 }, async (id, _) => await hosts.WriteAsync(1, $"{id}"));
+            0,
+            Count,
+            new ParallelOptions { MaxDegreeOfParallelism = 500 },
+            async (id, _) => await hosts.WriteUntilAnsweredAsync(1, $"{id}"));
         await hosts.StopAllAsync();
         hosts.Log.Clear();
 

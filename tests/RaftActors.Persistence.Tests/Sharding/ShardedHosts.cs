@@ -130,9 +130,11 @@ internal sealed class ShardedHosts : HostCluster
         Assert.All(await WriteAllAsync(nodes[0]), count => Assert.True(count > 1));
     }
 
-    // A shard that moves or loses its lease drops messages.
-    public Task<long[]> WriteAllAsync(int node) => Task.WhenAll(Ids.Select(
-        id => Poll.RetryAsync(() => WriteAsync(node, id, TimeSpan.FromSeconds(5)), e => e is AskTimeoutException)));
+    public Task<long[]> WriteAllAsync(int node) => Task.WhenAll(Ids.Select(id => WriteUntilAnsweredAsync(node, id)));
+
+    /// <summary>Repeats a write that gets no answer, because a shard that moves or loses its lease drops messages.</summary>
+    public Task<long> WriteUntilAnsweredAsync(int node, string entity) =>
+        Poll.RetryAsync(() => WriteAsync(node, entity, TimeSpan.FromSeconds(5)), e => e is AskTimeoutException);
 
     public override async ValueTask DisposeAsync()
     {
