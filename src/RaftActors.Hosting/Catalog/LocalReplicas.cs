@@ -185,15 +185,21 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
             .. placement.Nodes.Select(id =>
                 current.Find(new NodeId(id)) is { Kind: MemberKind.Voter } kept ? kept : catalog.MemberOf(state.Nodes[id])),
         ];
-        MembershipAnswer? answer = await ChangeUnlessOvertakenAsync(stream, members, placement, stopping).ConfigureAwait(false);
+        Task<MembershipAnswer> change = stream.ChangeMembersAsync(members, cancellationToken: stopping);
+        MembershipAnswer? answer = await UnlessOvertakenAsync(change, stream, placement, stopping).ConfigureAwait(false);
         if (answer is MembershipNotChanged { Refusal: ChangeRefusal.Invalid or ChangeRefusal.DidNotCatchUp } refused)
         {
             throw new RaftActorsException($"it could not move to nodes {string.Join(", ", placement.Nodes)}: {refused.Reason}");
         }
 
         // A leader that was deposed without knowing it accepts a change that changes nothing. A leader that has removed itself cannot read.
-        bool isDone = answer is MembershipCommitted && (!placement.Nodes.Contains(catalog.Self)
-            || await stream.ReadBarrierAsync(cancellationToken: stopping).ConfigureAwait(false) is ReadCompleted);
+        bool isDone = answer is MembershipCommitted;
+        if (isDone && placement.Nodes.Contains(catalog.Self))
+        {
+            Task<ReadAnswer> barrier = stream.ReadBarrierAsync(cancellationToken: stopping);
+            isDone = await UnlessOvertakenAsync(barrier, stream, placement, stopping).ConfigureAwait(false) is ReadCompleted;
+        }
+
         if (isDone)
         {
             await catalog.WriteAsync(new Settle(placement.Id, placement.Version), stopping).ConfigureAwait(false);
@@ -213,16 +219,19 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
                 || status.Peers.Any(peer => peer.Node == id && peer.State == nameof(PeerState.AnotherIncarnation))),
     ];
 
-    /// <summary>A change can wait long for a node, and must not delay the next placement, the deletion of its stream or a skip.</summary>
-    private async Task<MembershipAnswer?> ChangeUnlessOvertakenAsync(
-        RaftStream stream, ImmutableArray<Member> members, Placement placement, CancellationToken stopping)
+    /// <summary>
+    /// Returns the answer to a call, or null as soon as waiting would delay the next placement, the deletion of the stream or a skip. A
+    /// change of members can wait long for a node, and a read for a state machine that hangs.
+    /// </summary>
+    private async Task<TAnswer?> UnlessOvertakenAsync<TAnswer>(
+        Task<TAnswer> call, RaftStream stream, Placement placement, CancellationToken stopping)
+        where TAnswer : class
     {
-        Task<MembershipAnswer> change = stream.ChangeMembersAsync(members, cancellationToken: stopping);
         using CancellationTokenSource done = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         bool IsOvertaken(CatalogState state) => state.Find(placement.Id) is not { IsSettled: false } now || now.Version > placement.Version;
-        await Task.WhenAny(change, catalog.View.UntilAsync(IsOvertaken, done.Token), UntilSkipIsPreventedAsync()).ConfigureAwait(false);
+        await Task.WhenAny(call, catalog.View.UntilAsync(IsOvertaken, done.Token), UntilSkipIsPreventedAsync()).ConfigureAwait(false);
         await done.CancelAsync().ConfigureAwait(false);
-        return change.IsCompleted ? await change.ConfigureAwait(false) : null;
+        return call.IsCompleted ? await call.ConfigureAwait(false) : null;
 
         async Task UntilSkipIsPreventedAsync()
         {

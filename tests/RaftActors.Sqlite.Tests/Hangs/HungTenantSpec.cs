@@ -114,6 +114,23 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Tenant_that_hangs_while_it_moves_must_be_deleted_without_waiting_for_the_move()
+    {
+        await StartAsync<MemoryTill>(4);
+        CatalogStream<ITillCommand> till = await Tills.CreateAsync("a");
+        await till.ProposeAsync(new Pay(1));
+        RaftStream leader = till.Nodes.Select(node => Member((int)node.Value, till.Id).Stream).Single(m => m.LeadingTerm != Term.Zero);
+        NodeId drained = till.Nodes.First(node => node != leader.NodeId);
+        _ = till.ProposeAsync(new Pay(-1));
+        await Poll.UntilAsync(() => _trap.Caught > 0);
+        await RaftStreams.Get(_hosts.System(1)).Environment.Catalogs.Named("tills")!.BeginDrain(drained);
+        await leader.UntilAsync(status => status.Membership.Find(drained) is null);
+
+        // The leader confirms the move with a read, which would wait for the whole client timeout of 30 s.
+        Assert.True(await Tills.DeleteAsync("a").WaitAsync(TimeSpan.FromSeconds(20)));
+    }
+
+    [Fact]
     public async Task Host_must_stop_while_a_snapshot_is_saved_for_ever_and_start_while_one_is_loaded_for_ever()
     {
         await StartAsync<MemoryTill>(1);
