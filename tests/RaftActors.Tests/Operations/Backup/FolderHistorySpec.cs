@@ -128,7 +128,9 @@ public sealed class FolderHistorySpec : IDisposable
         Assert.Equal([(700_000L, 800_000L)], history.Periods(new()));
     }
 
-    private static StreamRow Row(uint id, string name) => new() { Key = new(id, 1, 0), Chain = new(0, 0, null, 0), Name = name };
+    /// <summary>A row whose chain begins with the empty state. Without that, it would be a placeholder.</summary>
+    private static StreamRow Row(uint id, string name) =>
+        new() { Key = new(id, 1, 0), Chain = new(0, 0, new(0, 0, 0, 0, null), 0), Name = name };
 
     private static string[] NamesAt(History history, int second) => [.. history.At(second * 1000L).Select(stream => stream.Label)];
 
