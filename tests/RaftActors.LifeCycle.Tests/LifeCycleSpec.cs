@@ -125,14 +125,14 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     [InlineData("LoseShards:102")]
     public async Task A_cluster_recovers_from_a_node_that_is_a_member_twice_or_whose_join_is_forgotten(string step)
     {
-        string report = "";
-        for (int seed = 5; seed < 25 && !report.Contains(" 1 downed", StringComparison.Ordinal); seed++)
+        LifeReport report = new("");
+        for (int seed = 5; seed < 25 && !report.Text.Contains(" 1 downed", StringComparison.Ordinal); seed++)
         {
             report = await lives.ReportOnAsync($"{seed} 3 automatic 0 brief idle sharded {step}");
-            Assert.True(report.StartsWith("passed", StringComparison.Ordinal), report);
+            report.MustHavePassed();
         }
 
-        Assert.Contains(" 1 downed", report, StringComparison.Ordinal);
+        Assert.Contains(" 1 downed", report.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -158,14 +158,14 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         string[] plans = [.. TestSeed.Range(2, 5).Select(seed => $"{RandomPlans.Draw(seed)}")];
         using LifeProcess other = new();
 
-        List<string>[] reports = await Task.WhenAll(ReportOnAsync(lives, plans), ReportOnAsync(other, plans.Reverse()));
+        List<LifeReport>[] reports = await Task.WhenAll(ReportOnAsync(lives, plans), ReportOnAsync(other, plans.Reverse()));
 
-        Assert.All(reports[0], report => Assert.True(report.StartsWith("passed", StringComparison.Ordinal), report));
+        Assert.All(reports[0], report => report.MustHavePassed());
         Assert.Empty(reports[0].Except(reports[1]));
 
-        static async Task<List<string>> ReportOnAsync(LifeProcess process, IEnumerable<string> plans)
+        static async Task<List<LifeReport>> ReportOnAsync(LifeProcess process, IEnumerable<string> plans)
         {
-            List<string> reports = [];
+            List<LifeReport> reports = [];
             foreach (string plan in plans)
             {
                 reports.Add(await process.ReportOnAsync(plan));
@@ -179,7 +179,8 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     public async Task A_loss_of_power_is_survived_only_by_a_log_that_syncs()
     {
         await lives.RunAsync("1 3 automatic 25 wal brief Storm+PowerLoss", "6 1 automatic 25 wal brief Storm:60+PowerLoss");
-        Assert.StartsWith("FAILED", await lives.ReportOnAsync("1 3 automatic 25 wal brief unsynced Storm+PowerLoss"));
+        LifeReport unsynced = await lives.ReportOnAsync("1 3 automatic 25 wal brief unsynced Storm+PowerLoss");
+        Assert.StartsWith("FAILED", unsynced.Text);
     }
 
     [Theory]
@@ -204,9 +205,4 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         Assert.Equal(Enum.GetValues<Procedure>(), ofHundredSeeds.Select(step => step.Procedure).Distinct().Order());
         Assert.All(from a in all from b in all select a | b, pair => Assert.Contains(steps, step => step.Disturbance.HasFlag(pair)));
     }
-
-    [Fact]
-    [Trait("Tier", "Extended")]
-    public Task A_service_keeps_its_promises_through_fresh_lives() =>
-        lives.RunAsync(TestSeed.Range(TestSeed.Fresh(), 140).Select(seed => $"{RandomPlans.Draw(seed)}"));
 }

@@ -30,14 +30,14 @@ internal sealed class LifePool(TextWriter output, string traces)
         using LifeProcess process = new() { Traces = traces };
         while ((KeepsGoing || _failed.IsEmpty) && waiting.TryDequeue(out Plan? plan))
         {
-            string report = await process.ReportOnLifeOrCrashAsync($"{plan}");
-            if (!report.StartsWith("passed", StringComparison.Ordinal))
+            LifeReport report = await process.ReportOnLifeOrCrashAsync($"{plan}");
+            if (!report.HasPassed)
             {
                 _failed.Enqueue(plan);
             }
 
             Interlocked.Increment(ref _ended);
-            await output.WriteLineAsync(report);
+            await output.WriteLineAsync(report.Text);
         }
     }
 }

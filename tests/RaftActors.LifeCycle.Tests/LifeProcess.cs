@@ -1,3 +1,5 @@
+using System.ComponentModel;
+using System.Diagnostics;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 
@@ -14,47 +16,14 @@ public sealed class LifeProcess : IDisposable
     /// <summary>The folder for the traces of failed lives.</summary>
     public string Traces { get; init; } = Path.Combine(Repository.Root, "artifacts", "simulation");
 
+    /// <summary>The processor time of the latest life, or its elapsed time if it has crashed or hung.</summary>
+    public TimeSpan TimeOfLastLife { get; private set; }
+
     public async Task RunAsync(params IEnumerable<string> plans)
     {
         foreach (string plan in plans)
         {
-            string report = await ReportOnAsync(plan);
-            Assert.True(report.StartsWith("passed", StringComparison.Ordinal), report);
-        }
-    }
-
-    /// <summary>Returns the verdict, the hash of the trace, and what has failed. That is the same in every run of the plan.</summary>
-    public async Task<string> ReportOnAsync(string plan)
-    {
-        try
-        {
-            TestProcess process = _process ??= Start();
-            string line = await process.AskAsync(plan);
-            string report = line[..line.LastIndexOf(" in ", StringComparison.Ordinal)];
-            while (report.StartsWith("FAILED", StringComparison.Ordinal) && !line.StartsWith("  The trace is in", StringComparison.Ordinal))
-            {
-                report += $"\n{line = await process.ReadLineAsync()}";
-            }
-
-            return report;
-        }
-        catch
-        {
-            Dispose();
-            throw;
-        }
-    }
-
-    /// <summary>Like <see cref="ReportOnAsync"/>, but a process that ends or hangs fails this life. The next life gets a new one.</summary>
-    public async Task<string> ReportOnLifeOrCrashAsync(string plan)
-    {
-        try
-        {
-            return await ReportOnAsync(plan);
-        }
-        catch (Exception e) when (e is IOException or TimeoutException)
-        {
-            return $"FAILED {plan}\n  the process has ended or hangs: {e.Message}";
+            (await ReportOnAsync(plan)).MustHavePassed();
         }
     }
 
@@ -62,6 +31,57 @@ public sealed class LifeProcess : IDisposable
     {
         _process?.Dispose();
         _process = null;
+    }
+
+    internal async Task<LifeReport> ReportOnAsync(string plan)
+    {
+        Stopwatch clock = Stopwatch.StartNew();
+        try
+        {
+            TestProcess process = _process ??= Start();
+            TimeSpan before = ProcessorTimeOf(process);
+            string line = await process.AskAsync(plan);
+            TimeOfLastLife = ProcessorTimeOf(process) - before;
+            string report = line[..line.LastIndexOf(" in ", StringComparison.Ordinal)];
+            while (report.StartsWith("FAILED", StringComparison.Ordinal) && !line.StartsWith("  The trace is in", StringComparison.Ordinal))
+            {
+                report += $"\n{line = await process.ReadLineAsync()}";
+            }
+
+            return new LifeReport(report);
+        }
+        catch
+        {
+            TimeOfLastLife = clock.Elapsed;
+            Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Like <see cref="ReportOnAsync"/>, but a process that ends or hangs fails this life. The next life gets a new one.</summary>
+    internal async Task<LifeReport> ReportOnLifeOrCrashAsync(string plan)
+    {
+        try
+        {
+            return await ReportOnAsync(plan);
+        }
+        catch (Exception e) when (e is IOException or TimeoutException)
+        {
+            return new LifeReport($"FAILED {plan}\n  the process has ended or hangs: {e.Message}");
+        }
+    }
+
+    private static TimeSpan ProcessorTimeOf(TestProcess process)
+    {
+        try
+        {
+            using Process running = Process.GetProcessById(process.Id);
+            return running.TotalProcessorTime;
+        }
+        catch (Exception e) when (e is ArgumentException or InvalidOperationException or Win32Exception)
+        {
+            throw new IOException($"The process has exited. {process}", e);
+        }
     }
 
     private TestProcess Start() =>

@@ -1,142 +1,174 @@
-using System.Diagnostics;
-using System.Runtime.InteropServices;
+using System.Collections.Concurrent;
+using RaftActors.LifeCycle.Tests;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Mutants.Tests.Runtime;
 
 /// <summary>
 /// Runs drawn lives until each mutant is caught, or has survived ten minutes of them. Most lives pass, so each runs with all remaining
-/// mutants. If it fails, it is repeated with fewer until one fails it alone. That one is caught. Those that have not passed this life yet
-/// get it again.
+/// mutants. If it fails, a <see cref="CulpritSearch"/> finds those that fail it alone. Each core works on a seed of its own.
 /// </summary>
-public sealed class Hunt : IDisposable
+public sealed class Hunt(MutatedProduct product) : IAsyncLifetime
 {
+    // The processor time of all workers together, so more cores do not give a mutant more lives, and other tests do not give it fewer.
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
-    private readonly MutatedProduct _product;
-    private readonly List<RuntimeMutant> _remaining = [.. Targets];
-    private readonly Dictionary<string, Verdict> _verdicts = [];
-
     // xUnit shows a test's output only at its end.
-    private readonly StreamWriter _progress;
+    private static readonly string ProgressFile = Path.Combine(MutatedLibraries.Folder, "hunt.txt");
 
-    private int? _firstSeed;
+    private readonly ConcurrentQueue<LifeFailure> _defects = new();
+    private readonly Dictionary<string, TaskCompletionSource<Verdict>> _verdicts = [];
+    private RuntimeMutant[] _hunted = [];
+    private Task? _workers;
+    private int _firstSeed;
+    private int _seedsTaken;
+
+    // Guards the verdicts' results, the file, and the two totals.
+    private readonly Lock _gate = new();
 
     // The lives that all remaining mutants have survived. Running one of them alone would have taken the same time.
     private int _lives;
     private TimeSpan _spent;
 
-    public Hunt(MutatedProduct product)
-    {
-        _product = product;
-        _progress = new(Path.Combine(MutatedLibraries.Folder, "hunt.txt")) { AutoFlush = true };
-    }
-
     internal static IEnumerable<RuntimeMutant> Targets =>
         RuntimeMutant.Selected.Where(mutant => mutant.Kind == RuntimeMutant.Safety || RuntimeMutant.OwnFile is not null);
 
-    /// <summary>The lives that fail without any mutant. They catch nothing.</summary>
-    internal List<LifeFailure> Defects { get; } = [];
+    private RuntimeMutant[] Remaining => [.. _hunted.Where(mutant => !IsDecided(mutant))];
 
-    // Only a running test can ask for a seed.
-    private int Seed => (_firstSeed ??= TestSeed.Fresh()) + _lives;
-
-    public void Dispose()
+    private bool HasTimeLeft
     {
-        int caught = _verdicts.Values.Count(verdict => verdict.IsCaught);
-        _progress.WriteLine($"{caught} of {_verdicts.Count} mutants are caught by the seeds from {_firstSeed} on.");
-        _progress.Dispose();
+        get
+        {
+            lock (_gate)
+            {
+                return _spent < Limit;
+            }
+        }
     }
 
-    /// <summary>Continues the hunt until this mutant is caught or given up.</summary>
+    public Task InitializeAsync() => File.WriteAllTextAsync(ProgressFile, "");
+
+    public async Task DisposeAsync()
+    {
+        await (_workers ?? Task.CompletedTask);
+        Verdict[] verdicts = await Task.WhenAll(_verdicts.Values.Select(verdict => verdict.Task));
+        Report($"{verdicts.Count(verdict => verdict.IsCaught)} of {verdicts.Length} mutants are caught by the seeds from {_firstSeed} on.");
+
+        // A worker may have been on such a life when the last row ended.
+        EnsureNoLifeHasFailedWithoutMutant();
+    }
+
+    /// <summary>Waits until this mutant is caught or given up. The first call starts the hunt for all of them.</summary>
     internal async Task<Verdict> VerdictOnAsync(string mutant)
     {
-        while (!_verdicts.ContainsKey(mutant))
-        {
-            await TrySeedAsync();
-            if (_spent >= Limit)
-            {
-                _remaining.ToList().ForEach(survivor => Finish(survivor, isCaught: false, "SURVIVES"));
-            }
-        }
+        _workers ??= RunAsync();
+        Task<Verdict> verdict = _verdicts[mutant].Task;
 
-        return _verdicts[mutant];
+        // The workers end without a verdict only if one has thrown.
+        await await Task.WhenAny(verdict, _workers);
+        return await verdict;
     }
 
-    /// <summary>Those of a group that are known to break the same rule, or else half of it. The choice only saves time.</summary>
-    private static RuntimeMutant[] LikeliestOf(RuntimeMutant[] group, LifeFailure failure)
+    /// <summary>Such a life catches nothing, and shows a defect of the product or of the test. Each is reported once.</summary>
+    internal void EnsureNoLifeHasFailedWithoutMutant()
     {
-        RuntimeMutant[] known = Array.FindAll(group, mutant => mutant.Killer is Killer.Plan plan && plan.Rules.Any(failure.Breaks));
-        return known.Length > 0 && known.Length < group.Length ? known : group[..(group.Length / 2)];
+        List<LifeFailure> defects = [];
+        while (_defects.TryDequeue(out LifeFailure? defect))
+        {
+            defects.Add(defect);
+        }
+
+        Assert.True(defects.Count == 0, $"These lives fail without a mutant:\n{string.Join('\n', defects)}");
     }
 
-    private async Task TrySeedAsync()
+    // Only a running test can ask for a seed, and the rows are not known before one runs.
+    private async Task RunAsync()
     {
-        // Mutants may hide each other, so each seed has other halves.
-        List<RuntimeMutant> suspects = [.. _remaining];
-        new Random(Seed).Shuffle(CollectionsMarshal.AsSpan(suspects));
-        Stopwatch life = Stopwatch.StartNew();
-        LifeFailure? failure = await LiveAsync(suspects);
-        if (failure is not null)
+        _firstSeed = TestSeed.Fresh();
+        _hunted = [.. Targets.Where(HuntedRows.Include)];
+        foreach (RuntimeMutant mutant in _hunted)
         {
-            // A life that fails ends early, so the one without mutants is timed.
-            life.Restart();
-            if (await LiveAsync([]) is { } defect)
-            {
-                Defects.Add(defect);
-                await _progress.WriteLineAsync($"Without a mutant: {defect}");
-                failure = null;
-            }
+            _verdicts[mutant.Name] = new(TaskCreationOptions.RunContinuationsAsynchronously);
         }
 
-        life.Stop();
-        while (failure is not null)
-        {
-            await NarrowDownAsync(suspects, failure);
-            failure = await LiveAsync(suspects);
-        }
-
-        _lives++;
-        _spent += life.Elapsed;
+        // More workers would mostly catch the same mutants.
+        int workers = Math.Min(Environment.ProcessorCount, 4);
+        await Task.WhenAll(Enumerable.Range(0, workers).Select(_ => WorkAsync()));
+        Array.ForEach(Remaining, survivor => Decide(survivor, isCaught: false, "SURVIVES"));
     }
 
-    /// <summary>
-    /// Bisects the suspects down to one, which is caught if it fails the life alone. Removes it from the list, and also those with which
-    /// the life has passed on the way.
-    /// </summary>
-    private async Task NarrowDownAsync(List<RuntimeMutant> suspects, LifeFailure failure)
+    private async Task WorkAsync()
     {
-        RuntimeMutant[] group = [.. suspects];
-        while (group.Length > 1)
+        using LifeProcess process = product.NewLifeProcess();
+        while (HasTimeLeft && Remaining is { Length: > 0 } suspects)
         {
-            RuntimeMutant[] part = LikeliestOf(group, failure);
-            if (await LiveAsync(part) is { } again)
-            {
-                group = part;
-                failure = again;
-            }
-            else
-            {
-                group = [.. group.Except(part)];
-                suspects.RemoveAll(part.Contains);
-            }
-        }
-
-        suspects.Remove(group[0]);
-        if (await LiveAsync(group) is { } alone)
-        {
-            Finish(group[0], isCaught: true, $"is caught by seed {Seed} with '{alone.Rule}'");
+            int seed = _firstSeed + Interlocked.Increment(ref _seedsTaken) - 1;
+            CountSurvivedLife(seed, await TrySeedAsync(process, seed, suspects));
         }
     }
 
-    private Task<LifeFailure?> LiveAsync(IEnumerable<RuntimeMutant> mutants) =>
-        _product.LiveAsync($"{Seed}", mutants.Select(mutant => mutant.Name));
-
-    private void Finish(RuntimeMutant mutant, bool isCaught, string outcome)
+    /// <summary>Catches the suspects that fail this life. Returns the processor time that it takes to pass it.</summary>
+    private async Task<TimeSpan> TrySeedAsync(LifeProcess process, int seed, RuntimeMutant[] suspects)
     {
-        _remaining.Remove(mutant);
-        _verdicts[mutant.Name] = new(isCaught, $"{mutant.Name} {outcome} after {_lives} lives that passed in {_spent.TotalSeconds:0} s");
-        _progress.WriteLine(_verdicts[mutant.Name].Text);
+        // Mutants may hide each other, so each seed has other groups.
+        new Random(seed).Shuffle(suspects);
+        if (await LiveAsync(suspects) is not { } failure)
+        {
+            return process.TimeOfLastLife;
+        }
+
+        // A life that fails ends early, so the one without mutants is timed.
+        LifeFailure? defect = await LiveAsync([]);
+        TimeSpan time = process.TimeOfLastLife;
+        if (defect is not null)
+        {
+            _defects.Enqueue(defect);
+            Report($"Without a mutant: {defect}");
+            return time;
+        }
+
+        await foreach (CulpritSearch.Culprit culprit in new CulpritSearch(suspects, LiveAsync, IsDecided).FindAsync(failure))
+        {
+            Decide(culprit.Mutant, isCaught: true, $"is caught by seed {seed} with '{culprit.Failure.Rule}'");
+        }
+
+        return time;
+
+        Task<LifeFailure?> LiveAsync(RuntimeMutant[] mutants) =>
+            MutatedProduct.AskAsync(process, MutatedProduct.RequestFor($"{seed}", mutants.Select(mutant => mutant.Name)));
+    }
+
+    private void CountSurvivedLife(int seed, TimeSpan time)
+    {
+        lock (_gate)
+        {
+            _lives++;
+            _spent += time;
+            Report($"Seed {seed} takes {time.TotalSeconds:0} s, and leaves {Remaining.Length} mutants.");
+        }
+    }
+
+    private bool IsDecided(RuntimeMutant mutant) => _verdicts[mutant.Name].Task.IsCompleted;
+
+    /// <summary>The first verdict on a mutant stands.</summary>
+    private void Decide(RuntimeMutant mutant, bool isCaught, string outcome)
+    {
+        lock (_gate)
+        {
+            Verdict verdict = new(isCaught, $"{mutant.Name} {outcome} after {_lives} lives that passed in {_spent.TotalSeconds:0} s");
+            if (_verdicts[mutant.Name].TrySetResult(verdict))
+            {
+                Report(verdict.Text);
+            }
+        }
+    }
+
+    private void Report(string line)
+    {
+        lock (_gate)
+        {
+            File.AppendAllLines(ProgressFile, [line]);
+        }
     }
 
     internal sealed record Verdict(bool IsCaught, string Text);

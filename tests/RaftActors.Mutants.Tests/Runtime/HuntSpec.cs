@@ -4,6 +4,7 @@ namespace RaftActors.Mutants.Tests.Runtime;
 
 /// <summary>Shows that the life-cycle test finds mistakes by itself, without a plan that was written for them.</summary>
 [Collection(Mutated.Name)]
+[TestCaseOrderer("RaftActors.Mutants.Tests.Runtime.HuntedRows", "RaftActors.Mutants.Tests")]
 [Trait("Tier", "Extended")]
 public sealed class HuntSpec(Hunt hunt, ITestOutputHelper output) : IClassFixture<Hunt>
 {
@@ -13,13 +14,10 @@ public sealed class HuntSpec(Hunt hunt, ITestOutputHelper output) : IClassFixtur
     [MemberData(nameof(Mutants))]
     public async Task Fresh_lives_catch_it_within_ten_minutes(string mutant)
     {
-        int earlierDefects = hunt.Defects.Count;
-
         Hunt.Verdict verdict = await hunt.VerdictOnAsync(mutant);
 
         output.WriteLine(verdict.Text);
-        LifeFailure[] defects = [.. hunt.Defects.Skip(earlierDefects)];
-        Assert.True(defects.Length == 0, $"These lives fail without a mutant:\n{string.Join<LifeFailure>('\n', defects)}");
+        hunt.EnsureNoLifeHasFailedWithoutMutant();
         Assert.True(verdict.IsCaught, verdict.Text);
     }
 }

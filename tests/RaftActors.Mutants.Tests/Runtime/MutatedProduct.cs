@@ -2,7 +2,7 @@ using RaftActors.LifeCycle.Tests;
 
 namespace RaftActors.Mutants.Tests.Runtime;
 
-/// <summary>Runs lives and named tests on the mutated libraries. All lives share one process, and so do the tests of a project.</summary>
+/// <summary>Runs lives and named tests on the mutated libraries. Its lives share one process, and so do the tests of a project.</summary>
 public sealed class MutatedProduct : IAsyncLifetime, IDisposable
 {
     private readonly Dictionary<string, NamedTestProcess> _tests = [];
@@ -11,6 +11,7 @@ public sealed class MutatedProduct : IAsyncLifetime, IDisposable
     private readonly Dictionary<string, LifeFailure?> _failures = [];
 
     private MutatedLibraries _libraries = null!;
+    private string? _lifeProgram;
     private LifeProcess? _lives;
 
     public async Task InitializeAsync() => _libraries = await MutatedLibraries.CompileAsync();
@@ -26,13 +27,24 @@ public sealed class MutatedProduct : IAsyncLifetime, IDisposable
         }
     }
 
+    /// <summary>The line that makes the life-cycle program run a plan or seed with these mutants.</summary>
+    internal static string RequestFor(string planOrSeed, IEnumerable<string> mutants) => string.Join(" with ", mutants.Prepend(planOrSeed));
+
+    /// <summary>Returns null if the life passes.</summary>
+    internal static async Task<LifeFailure?> AskAsync(LifeProcess process, string request)
+    {
+        LifeReport report = await process.ReportOnLifeOrCrashAsync(request);
+        return report.HasPassed ? null : new LifeFailure(report.Text);
+    }
+
     /// <summary>Runs a plan, or the life that a seed draws, with these mutants. Returns null if it passes.</summary>
     internal async Task<LifeFailure?> LiveAsync(string planOrSeed, params IEnumerable<string> mutants)
     {
-        string request = string.Join(" with ", mutants.Prepend(planOrSeed));
+        string request = RequestFor(planOrSeed, mutants);
         if (!_failures.TryGetValue(request, out LifeFailure? failure))
         {
-            _failures[request] = failure = await AskAsync(request);
+            _lives ??= NewLifeProcess();
+            _failures[request] = failure = await AskAsync(_lives, request);
         }
 
         return failure;
@@ -41,11 +53,11 @@ public sealed class MutatedProduct : IAsyncLifetime, IDisposable
     internal NamedTestProcess TestsOf(string project) =>
         _tests.GetValueOrDefault(project) ?? (_tests[project] = new NamedTestProcess(_libraries.CopyTestProject(project), project));
 
-    private async Task<LifeFailure?> AskAsync(string request)
+    /// <summary>A process with the mutated libraries. The caller disposes it.</summary>
+    internal LifeProcess NewLifeProcess()
     {
         const string Project = BuildOutput.LifeCycleProject;
-        _lives ??= new LifeProcess { Program = Path.Combine(_libraries.CopyTestProject(Project), $"{Project}.dll") };
-        string report = await _lives.ReportOnLifeOrCrashAsync(request);
-        return report.StartsWith("passed", StringComparison.Ordinal) ? null : new LifeFailure(report);
+        _lifeProgram ??= Path.Combine(_libraries.CopyTestProject(Project), $"{Project}.dll");
+        return new LifeProcess { Program = _lifeProgram };
     }
 }
