@@ -55,6 +55,12 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// </summary>
     private static readonly TimeSpan MinScanInterval = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>
+    /// How often the owner is woken while calls that have left the local member wait on others. It then looks for a new leader, of which no
+    /// message tells it.
+    /// </summary>
+    private static readonly TimeSpan LeaderCheckInterval = TimeSpan.FromMilliseconds(100);
+
     /// <summary>The sessions, with the commands that wait for one and those that are in flight in one.</summary>
     private readonly CommandQueue _commands = new(policy.MaxPipelined);
 
@@ -83,6 +89,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// </summary>
     private TimeSpan _nextScanAt = TimeSpan.MaxValue;
 
+    /// <summary>When the owner is next woken to look for a new leader; <see cref="TimeSpan.MaxValue"/> if no call depends on that.</summary>
+    private TimeSpan _nextLeaderCheckAt = TimeSpan.MaxValue;
+
     /// <summary>
     /// When the local member last learned of a new leader. An attempt that it got before then has failed because of the election, and is
     /// repeated at once.
@@ -98,9 +107,17 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     public Queue<(RetryableCall Call, object Answer)> Outcomes { get; } = new();
 
     /// <summary>
-    /// When the owner has to call <see cref="OnTime"/> next, for a retry or a deadline; <see cref="TimeSpan.MaxValue"/> for never.
+    /// When the owner has to call <see cref="OnTime"/> next, for a retry, a deadline or a look for a new leader;
+    /// <see cref="TimeSpan.MaxValue"/> for never.
     /// </summary>
-    public TimeSpan WakeAt => _backoffs.TryPeek(out _, out TimeSpan retryAt) ? Min(retryAt, _nextScanAt) : _nextScanAt;
+    public TimeSpan WakeAt
+    {
+        get
+        {
+            TimeSpan checkAt = Min(_nextScanAt, _nextLeaderCheckAt);
+            return _backoffs.TryPeek(out _, out TimeSpan retryAt) ? Min(retryAt, checkAt) : checkAt;
+        }
+    }
 
     /// <summary>The calls that have begun, and have no outcome yet.</summary>
     public IReadOnlyCollection<RetryableCall> OpenCalls => _open;
@@ -208,12 +225,18 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     /// <summary>
     /// Notes that the local member has heard from a new leader. Its earlier attempts have failed because of the election, so it is
-    /// preferred again.
+    /// preferred again. Attempts on the replaced leader are given up, because it may be frozen, unless it reports that they are running.
     /// </summary>
-    public void OnLocalLeaderChanged(TimeSpan now)
+    /// <param name="replaced">The former leader; null if it is unknown, or leads again.</param>
+    /// <param name="now">The time.</param>
+    public void OnLocalLeaderChanged(Address? replaced, TimeSpan now)
     {
         _localLeaderSince = now;
         members!.ReturnToLocal();
+        if (replaced is not null && _open.Any(call => HasLeftLocal(call) && replaced.Equals(call.Attempt!.Member)))
+        {
+            DropMember(replaced, now, keepsRunningQueries: true);
+        }
     }
 
     /// <summary>
@@ -246,6 +269,13 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
             TimeSpan next = _commands.Waiting.Count == 0 ? TimeSpan.MaxValue : _commands.Waiting.Min(call => call.Deadline);
             _nextScanAt = next > now + MinScanInterval ? next : now + MinScanInterval;
+        }
+
+        if (now >= _nextLeaderCheckAt)
+        {
+            // An attempt that outlasts this timeout is a long poll or a running query.
+            bool isAnyWaiting = _open.Any(call => HasLeftLocal(call) && now < call.SentAt + call.AttemptTimeout);
+            _nextLeaderCheckAt = isAnyWaiting ? now + LeaderCheckInterval : TimeSpan.MaxValue;
         }
 
         SendWaitingCommands(now);
@@ -307,6 +337,10 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// </summary>
     private static bool MayRunOn(Address member, RetryableCall call) => call.Unfinished?.ContainsKey(member) == true
         || (call is { RunsHandler: true, Attempt: { HasLeft: true } attempt } && member.Equals(attempt.Member));
+
+    /// <summary>True if a call's current attempt is on a remote member, although this process has a member too.</summary>
+    private bool HasLeftLocal(RetryableCall call) =>
+        members?.Local is { } local && call.Attempt is { } attempt && !local.Equals(attempt.Member);
 
     /// <summary>
     /// Records that a member's connection was lost while it had this query. After <see cref="MaxLostMembers"/> such losses the query fails,
@@ -417,6 +451,10 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         TimeSpan timeout = Min(call.AttemptTimeout + call.Wait, left);
         call.Attempt = new(call, member, timeout, forward) { RunTimeout = left };
         Attempts.Enqueue(call.Attempt);
+        if (HasLeftLocal(call))
+        {
+            _nextLeaderCheckAt = Min(_nextLeaderCheckAt, now + LeaderCheckInterval);
+        }
     }
 
     /// <summary>

@@ -113,7 +113,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
     public void OnTime() => Run((_, now) =>
     {
         _wakeAt = TimeSpan.MaxValue;
-        engine.OnTime(now);
+        OnWake(now);
     });
 
     /// <summary>Fails all open calls, because the runner's actor stops or restarts.</summary>
@@ -131,6 +131,9 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
 
     /// <summary>Passes a new call to the engine, under the lock. A subclass may prepare the call first.</summary>
     protected virtual void OnSubmit(RetryableCall call, TimeSpan now) => engine.Submit(call, now);
+
+    /// <summary>Tells the engine that the time for which it has asked has come. Runs under the lock.</summary>
+    protected virtual void OnWake(TimeSpan now) => engine.OnTime(now);
 
     /// <summary>
     /// Sends one attempt to its member, under the lock. The implementation must report the attempt's end, and may do so before it returns.

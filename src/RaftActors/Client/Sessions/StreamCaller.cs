@@ -226,6 +226,13 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         Engine.Submit(call, now);
     }
 
+    /// <summary>Checks for a new leader before the engine acts on the time. Calls may be waiting on the one that it has replaced.</summary>
+    protected override void OnWake(TimeSpan now)
+    {
+        NoteLocalLeader(now);
+        base.OnWake(now);
+    }
+
     /// <summary>
     /// Sends an attempt: directly if its member is in this process, and otherwise through the <see cref="ClientLinks"/>. A command is first
     /// wrapped with its idempotency key, or adapted to the format that the members read.
@@ -345,7 +352,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
 
     /// <summary>
     /// Tells the engine if the local member has learned of a new leader since the last check. Otherwise reads would cross the network for a
-    /// while after each election, just when entities move and recover.
+    /// while after each election, just when entities move and recover, and calls would wait on a frozen leader until their attempts end.
     /// </summary>
     private void NoteLocalLeader(TimeSpan now)
     {
@@ -356,10 +363,17 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
 
         if (stream.Link.Status.Leader is { } leader && !ReferenceEquals(leader, _localLeader))
         {
+            Address? replaced = _localLeader is { } former && former.Leader != leader.Leader ? AddressOf(former) : null;
             _localLeader = leader;
-            Engine.OnLocalLeaderChanged(now);
+            Engine.OnLocalLeaderChanged(replaced, now);
         }
     }
+
+    /// <summary>Returns a leader's address as the engine has it; null if the membership has none for it.</summary>
+    private Address? AddressOf(KnownLeader known) =>
+        known.Membership.Find(known.Leader) is { Address: { } address } && PeerAddress.IsValid(address)
+            ? PeerAddress.Resolve(address, _ownAddress)
+            : null;
 
     /// <summary>
     /// Wraps a command with a generated idempotency key and the current date, so that its retries are applied only once. A command that

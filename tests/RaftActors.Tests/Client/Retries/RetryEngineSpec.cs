@@ -125,13 +125,53 @@ public sealed class RetryEngineSpec
         Assert.Equal(A, remote.Member);
         Answer(remote, Read);
 
-        _engine.OnLocalLeaderChanged(_now);
+        _engine.OnLocalLeaderChanged(replaced: null, _now);
         Answer(late, Busy);
         Attempt again = Next();
         Assert.Equal(B, again.Member);
 
         Answer(again, Busy);
         Assert.NotEqual(B, Next().Member);
+    }
+
+    [Fact]
+    public void Calls_that_wait_on_a_replaced_leader_must_return_to_the_local_member_unless_they_run_there()
+    {
+        _engine = EngineOf(B, A, B, C);
+        Submit(CallKind.Query);
+        Answer(Next(), Busy, TimeSpan.FromSeconds(1));
+        Attempt running = Next();
+        running.Notices = 1;
+        Submit(CallKind.IdempotentCommand);
+        Attempt waiting = Next();
+        Assert.Equal((A, A), (running.Member, waiting.Member));
+
+        _engine.OnLocalLeaderChanged(replaced: C, _now);
+        Assert.Empty(_engine.Attempts);
+        _engine.OnLocalLeaderChanged(replaced: A, _now);
+
+        Attempt again = Assert.Single(_engine.Attempts);
+        Assert.Equal((waiting.Call, B), (again.Call, again.Member));
+        Assert.True(again.Call.IsUncertain, "The former leader may have put the write into its log.");
+    }
+
+    [Fact]
+    public void Owner_must_look_for_a_new_leader_only_while_an_attempt_on_another_member_is_young()
+    {
+        _engine = EngineOf(B, A, B, C);
+        Submit(CallKind.Query);
+        Assert.Equal(TimeSpan.MaxValue, _engine.WakeAt);
+        Answer(Next(), Busy, TimeSpan.FromSeconds(1));
+        Attempt remote = Next();
+        TimeSpan end = _now + remote.Timeout;
+
+        while (_now < end)
+        {
+            Assert.InRange(_engine.WakeAt - _now, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100));
+            _engine.OnTime(_now = _engine.WakeAt);
+        }
+
+        Assert.Equal(TimeSpan.MaxValue, _engine.WakeAt);
     }
 
     [Theory]
