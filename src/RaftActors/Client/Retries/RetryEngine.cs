@@ -92,6 +92,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// <summary>When the owner is next woken to look for a new leader; <see cref="TimeSpan.MaxValue"/> if no call depends on that.</summary>
     private TimeSpan _nextLeaderCheckAt = TimeSpan.MaxValue;
 
+    /// <summary>The former leader whose attempts are given up at the next look for a new leader; null if there is none.</summary>
+    private Address? _replacedLeader;
+
     /// <summary>
     /// When the local member last learned of a new leader. An attempt that it got before then has failed because of the election, and is
     /// repeated at once.
@@ -225,7 +228,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     /// <summary>
     /// Notes that the local member has heard from a new leader. Its earlier attempts have failed because of the election, so it is
-    /// preferred again. Attempts on the replaced leader are given up, because it may be frozen, unless it reports that they are running.
+    /// preferred again. The replaced leader may be frozen, so it gets only one more <see cref="LeaderCheckInterval"/> to answer.
     /// </summary>
     /// <param name="replaced">The former leader; null if it is unknown, or leads again.</param>
     /// <param name="now">The time.</param>
@@ -233,9 +236,16 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     {
         _localLeaderSince = now;
         members!.ReturnToLocal();
-        if (replaced is not null && _open.Any(call => HasLeftLocal(call) && replaced.Equals(call.Attempt!.Member)))
+        if (replaced is null || replaced.Equals(members.Local))
         {
-            DropMember(replaced, now, keepsRunningQueries: true);
+            return;
+        }
+
+        members.Leave(replaced, now);
+        if (_open.Any(HasLeftLocal))
+        {
+            _replacedLeader = replaced;
+            _nextLeaderCheckAt = now + LeaderCheckInterval;
         }
     }
 
@@ -246,8 +256,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         Array.ForEach(members!.Replace(current), gone => DropMember(gone, now, keepsRunningQueries: true));
 
     /// <summary>
-    /// Sends the calls whose backoff has elapsed, and times out the waiting commands that are overdue. The owner calls this at
-    /// <see cref="WakeAt"/>.
+    /// Sends the calls whose backoff has elapsed, times out the waiting commands that are overdue, and gives up the attempts on a replaced
+    /// leader. The owner calls this at <see cref="WakeAt"/>.
     /// </summary>
     public void OnTime(TimeSpan now)
     {
@@ -273,9 +283,13 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
         if (now >= _nextLeaderCheckAt)
         {
-            // An attempt that outlasts this timeout is a long poll or a running query.
-            bool isAnyWaiting = _open.Any(call => HasLeftLocal(call) && now < call.SentAt + call.AttemptTimeout);
-            _nextLeaderCheckAt = isAnyWaiting ? now + LeaderCheckInterval : TimeSpan.MaxValue;
+            if (_replacedLeader is { } replaced)
+            {
+                _replacedLeader = null;
+                GiveUpAttemptsOn(replaced, now, keepsRunningQueries: true);
+            }
+
+            _nextLeaderCheckAt = _open.Any(HasLeftLocal) ? now + LeaderCheckInterval : TimeSpan.MaxValue;
         }
 
         SendWaitingCommands(now);
@@ -362,13 +376,19 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         }
     }
 
-    /// <summary>
-    /// Avoids a member from now on, and ends its attempts as unanswered, so that they are retried. With
-    /// <paramref name="keepsRunningQueries"/>, queries that it has reported as running may finish.
-    /// </summary>
+    /// <summary>Avoids a member from now on, and gives up its attempts.</summary>
     private void DropMember(Address member, TimeSpan now, bool keepsRunningQueries)
     {
         members!.Lose(member, now);
+        GiveUpAttemptsOn(member, now, keepsRunningQueries);
+    }
+
+    /// <summary>
+    /// Ends the attempts on a member as unanswered, so that they are retried. With <paramref name="keepsRunningQueries"/>, queries that it
+    /// has reported as running may finish.
+    /// </summary>
+    private void GiveUpAttemptsOn(Address member, TimeSpan now, bool keepsRunningQueries)
+    {
         foreach (Attempt attempt in _open.Select(call => call.Attempt).OfType<Attempt>().Where(a => member.Equals(a.Member)).ToArray())
         {
             if (!keepsRunningQueries || attempt.Notices == 0)

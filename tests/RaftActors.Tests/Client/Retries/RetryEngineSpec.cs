@@ -147,8 +147,10 @@ public sealed class RetryEngineSpec
         Assert.Equal((A, A), (running.Member, waiting.Member));
 
         _engine.OnLocalLeaderChanged(replaced: C, _now);
+        _engine.OnTime(_now = _engine.WakeAt);
         Assert.Empty(_engine.Attempts);
         _engine.OnLocalLeaderChanged(replaced: A, _now);
+        _engine.OnTime(_now = _engine.WakeAt);
 
         Attempt again = Assert.Single(_engine.Attempts);
         Assert.Equal((waiting.Call, B), (again.Call, again.Member));
@@ -156,14 +158,42 @@ public sealed class RetryEngineSpec
     }
 
     [Fact]
-    public void Owner_must_look_for_a_new_leader_only_while_an_attempt_on_another_member_is_young()
+    public void Replaced_leader_that_answers_at_once_must_leave_no_doubt_about_a_write()
+    {
+        _engine = EngineOf(B, A, B, C);
+        Submit(CallKind.IdempotentCommand);
+        Answer(Next(), new ProposalRefused(RefusalCode.Stopping, "stopping"));
+        Attempt remote = Next();
+
+        _engine.OnLocalLeaderChanged(replaced: remote.Member, _now);
+        _engine.OnTime(_now += TimeSpan.FromMilliseconds(50));
+        Answer(remote, new NotLeader(new NodeId(3), C.ToString()));
+
+        Assert.Same(remote.Call, Next().Call);
+        Assert.False(remote.Call.IsUncertain);
+    }
+
+    [Fact]
+    public void Call_that_leaves_the_local_member_after_an_election_must_not_turn_to_the_replaced_leader()
+    {
+        _engine = EngineOf(B, A, B, C);
+        _engine.OnLocalLeaderChanged(replaced: A, _now);
+        Submit(CallKind.Query);
+
+        Answer(Next(), Busy, TimeSpan.FromSeconds(1));
+
+        Assert.Equal(C, Next().Member);
+    }
+
+    [Fact]
+    public void Owner_must_look_for_a_new_leader_only_while_an_attempt_is_on_another_member()
     {
         _engine = EngineOf(B, A, B, C);
         Submit(CallKind.Query);
         Assert.Equal(TimeSpan.MaxValue, _engine.WakeAt);
         Answer(Next(), Busy, TimeSpan.FromSeconds(1));
         Attempt remote = Next();
-        TimeSpan end = _now + remote.Timeout;
+        TimeSpan end = _now + (2 * remote.Timeout);
 
         while (_now < end)
         {
@@ -171,6 +201,8 @@ public sealed class RetryEngineSpec
             _engine.OnTime(_now = _engine.WakeAt);
         }
 
+        Answer(remote, Read);
+        _engine.OnTime(_now = _engine.WakeAt);
         Assert.Equal(TimeSpan.MaxValue, _engine.WakeAt);
     }
 
