@@ -221,16 +221,25 @@ internal sealed class MemberRotation
         AvoidIfLocal(member, now);
 
         // A leader is asked out of turn, so the next in turn may be that very member.
-        for (int tried = 0; tried < _members.Count && member.Equals(_current); tried++)
-        {
-            _turn = (_turn + 1) % _members.Count;
-            _current = _members[_turn];
-        }
+        AdvanceWhile(member.Equals);
 
         if (ReachableAt(_current, now) > now)
         {
             _turn = Enumerable.Range(_turn, _members.Count).Select(turn => turn % _members.Count)
                 .MinBy(turn => (ReachableAt(_members[turn], now), member.Equals(_members[turn])));
+            _current = _members[_turn];
+        }
+    }
+
+    /// <summary>Makes sure that the next call which leaves the local member does not go to this one, unless there is no other.</summary>
+    public void PassOver(Address member) => AdvanceWhile(next => next.Equals(member) || next.Equals(_self));
+
+    /// <summary>Moves the round robin on while the member that would be asked is unwanted, for at most one round.</summary>
+    private void AdvanceWhile(Predicate<Address> isUnwanted)
+    {
+        for (int tried = 0; tried < _members.Count && isUnwanted(_current); tried++)
+        {
+            _turn = (_turn + 1) % _members.Count;
             _current = _members[_turn];
         }
     }

@@ -241,7 +241,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             return;
         }
 
-        members.Leave(replaced, now);
+        members.PassOver(replaced);
         if (_open.Any(HasLeftLocal))
         {
             _replacedLeader = replaced;

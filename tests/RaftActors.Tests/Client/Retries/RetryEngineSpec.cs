@@ -173,10 +173,15 @@ public sealed class RetryEngineSpec
         Assert.False(remote.Call.IsUncertain);
     }
 
-    [Fact]
-    public void Call_that_leaves_the_local_member_after_an_election_must_not_turn_to_the_replaced_leader()
+    [Theory]
+    [InlineData("abc")]
+    [InlineData("acb")]
+    [InlineData("bac")]
+    [InlineData("bca")]
+    [InlineData("cab")]
+    public void Call_that_leaves_the_local_member_after_an_election_must_not_turn_to_the_replaced_leader(string order)
     {
-        _engine = EngineOf(B, A, B, C);
+        _engine = EngineOf(B, [.. order.Select(host => At($"{host}"))]);
         _engine.OnLocalLeaderChanged(replaced: A, _now);
         Submit(CallKind.Query);
 
