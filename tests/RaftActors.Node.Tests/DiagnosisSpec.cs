@@ -92,6 +92,27 @@ public sealed class DiagnosisSpec
         static MemberReport Stopped(uint node) => Member(node) with { Health = "failed", HealthReason = Throws, Ready = false };
     }
 
+    [Theory]
+    [InlineData(2, "raftactors members remove --node host1:4001 --all-streams --id 3 --system shop")]
+    [InlineData(3, "raftactors nodes drain --node host1:4001 --id 3 --system shop")]
+    public void A_lost_node_of_a_stopped_tenant_must_be_drained_only_if_enough_nodes_remain(int remaining, string command)
+    {
+        uint[] running = [.. ((uint[])[1, 2, 4]).Take(remaining)];
+        List<(string, IReadOnlyList<MemberReport>?)> answers = [("host3:4001", null)];
+        foreach (uint node in running)
+        {
+            MemberReport tenant = Member(node) with { StreamId = 8, Stream = "shops/ann", Addresses = null };
+            MemberReport stopped = tenant with { Health = "failed", HealthReason = Throws, Ready = false };
+            MemberReport declared = Member(node) with { Membership = new([.. running, 3], [], [], []) };
+            answers.Add(($"host{node}:4001", node == 4 ? [declared] : [declared, stopped]));
+        }
+
+        Diagnosis found = ClusterDiagnosis.Of(answers, " --system shop", DateTimeOffset.UnixEpoch)!;
+
+        Assert.StartsWith("Stream shops/ann has stopped", found.Problem, StringComparison.Ordinal);
+        Assert.Equal(command, found.Command);
+    }
+
     [Fact]
     public void Two_histories_must_be_left_to_the_operator()
     {

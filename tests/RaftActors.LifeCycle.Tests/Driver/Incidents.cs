@@ -76,6 +76,9 @@ internal sealed partial class Incidents
         }
     }
 
+    /// <summary>A command may have stopped a stream until the operator skips it.</summary>
+    public bool MayNeedSkip => Undecided.Any() || HasFatalCommand;
+
     public void OnBadCommand(string name, bool isTimer) => (isTimer ? _withBadTimers : _withBadCommands).Add(IAppClient.FullNameOf(name));
 
     public void OnLeadersLost(IEnumerable<string> names) => _withoutLeader.UnionWith(names.Intersect(WithBadEntries));

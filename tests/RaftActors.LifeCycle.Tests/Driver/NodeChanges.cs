@@ -74,7 +74,7 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         do
         {
             // A command that has stopped a stream cannot be skipped while the node is a member. So it leaves that stream first.
-            string ofStoppedStream = cluster.Incidents.HasFatalCommand ? "|members remove .*--stream" : "";
+            string ofStoppedStream = cluster.Incidents.MayNeedSkip ? "|members remove .*--stream" : "";
             command = (await _advice.AskAsync($"members remove .*--all-streams|nodes drain{ofStoppedStream}", [node]))!;
 
             // While a fault keeps the tenants from reporting, the advice cannot know that a drain would leave too few nodes.

@@ -64,7 +64,7 @@ internal sealed partial class OnCall(Cluster cluster)
             RepairAnswer answer = await node.CallAsync(_ => node.Streams.FinalizeDeploymentAsync(TimeSpan.FromSeconds(3)));
             cluster.Trace.Note($"  the operator lets {node} repeat a migration: {answer}");
         }
-        else if (Incidents.Undecided.Any() || Incidents.HasFatalCommand)
+        else if (Incidents.MayNeedSkip)
         {
             foreach (StreamStatus leader in (await node.CallAsync(_ => node.Streams.GetStatusAsync())).Where(s => s.Role == Role.Leader))
             {

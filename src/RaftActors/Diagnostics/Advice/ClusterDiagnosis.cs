@@ -239,7 +239,7 @@ internal sealed class ClusterDiagnosis
             return new(problem)
             {
                 First = $"Deploy a fix. To skip the entry instead, all members must answer: start node {silent}. If it is gone for good:",
-                Command = Run(stopped.IsTenant ? $"nodes drain {Through} --id {silent}" : $"members remove {through} --id {silent}"),
+                Command = Run(stopped.IsTenant ? Removal(silent) : $"members remove {through} --id {silent}"),
             };
         }
 
@@ -297,15 +297,21 @@ internal sealed class ClusterDiagnosis
             return new($"{Describe(silent)} But the others follow a leader there.") { First = "Check the network and the addresses." };
         }
 
-        // A catalog refuses a drain that leaves fewer nodes than its streams have replicas.
-        bool canDrain = _facts.All.All(r => !r.IsTenant || (r.Membership.Voters?.Length ?? 0) <= _facts.Answering.Length);
         return new($"{Describe(silent)} All streams still have a quorum.")
         {
             First = $"Start {Outage.Nodes(silent)}. Only if the data of node {node} is gone for good:",
-            Command = Run(canDrain || !_facts.IsMember(node)
-                ? $"nodes drain {Through} --id {node}"
-                : $"members remove {Through} --all-streams --id {node}"),
+            Command = Run(Removal(node)),
         };
+    }
+
+    /// <summary>The command that takes a silent node out of all streams.</summary>
+    private string Removal(uint node)
+    {
+        // A catalog refuses a drain that leaves fewer nodes than its streams have replicas.
+        bool canDrain = _facts.All.All(r => !r.IsTenant || (r.Membership.Voters?.Length ?? 0) <= _facts.Answering.Length);
+        return canDrain || !_facts.IsMember(node)
+            ? $"nodes drain {Through} --id {node}"
+            : $"members remove {Through} --all-streams --id {node}";
     }
 
     /// <summary>The catalog has placed new replicas, which wait for data that nobody has.</summary>
