@@ -84,7 +84,7 @@ internal sealed class Repetitions(Cluster cluster, Func<long> nextNumber)
         {
             SessionSerial own = new(session.Grant.SessionId, (ulong)serial);
             int place = await cluster.AnyNode().CallAsync(client => client.ProposeAsync(own, number));
-            ThrowUnless(place == (cluster.Bookings.Of(number)?.Place ?? place), "false answer", () => $"{number} is told {place} in {own}");
+            ThrowUnless(cluster.Bookings.MayBeTold(number, place), "false answer", () => $"{number} is told {place} in {own}");
             model.Acknowledge(number, place);
             session.UsedAt = began;
         }

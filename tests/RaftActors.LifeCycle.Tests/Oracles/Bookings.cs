@@ -37,6 +37,10 @@ internal sealed class Bookings(Cluster cluster)
     /// <summary>A timer may fire at other places in two histories, and a restore may return to the earlier one.</summary>
     public Booking At(long number, int place) => _byPlace.GetValueOrDefault((number, place)) ?? Of(number)!;
 
+    /// <summary>Whether a command may be answered with this place. A wrong replay books another, but a session keeps the first.</summary>
+    public bool MayBeTold(long number, int place) =>
+        Of(number) is not { } latest || latest.Place == place || (_placesMayDiffer && _byPlace.ContainsKey((number, place)));
+
     /// <summary>The last entry of that stream whose caller has its result, in the present history.</summary>
     public LogIndex AcknowledgedIn(StreamId stream) => _acknowledged.GetValueOrDefault((stream, cluster.History));
 
