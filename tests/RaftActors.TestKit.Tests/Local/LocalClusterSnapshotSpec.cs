@@ -126,6 +126,36 @@ public sealed class LocalClusterSnapshotSpec
     }
 
     [Fact]
+    public void A_snapshot_on_demand_must_replace_a_rotten_one_although_nothing_was_written_since()
+    {
+        using LocalCluster cluster = New(39, "snapshot-every-entries = 0");
+        NodeId leader = cluster.WaitForLeader();
+        NodeId victim = cluster.Members.First(m => m != leader);
+        Write(cluster, leader, 10);
+        cluster.AssertAllAppliedEqual();
+        SnapshotCompleted first = Assert.IsType<SnapshotCompleted>(cluster.TakeSnapshot(victim));
+        cluster.Crash(victim);
+        for (int i = 0; i < 200; i++)
+        {
+            cluster.RotSnapshot(victim);
+        }
+
+        Assert.Equal(0, LoadsAfterRestart());
+
+        Assert.Equal(first, cluster.TakeSnapshot(victim));
+
+        Assert.Equal(1, LoadsAfterRestart());
+
+        int LoadsAfterRestart()
+        {
+            cluster.Restart(victim);
+            cluster.AssertAllAppliedEqual();
+            Assert.Equal(10, cluster.StateMachine<SumStateMachine>(victim).Sum);
+            return cluster.StateMachine<SumStateMachine>(victim).Loads;
+        }
+    }
+
+    [Fact]
     public void Snapshots_on_a_failing_disk_must_be_tried_again()
     {
         using LocalCluster cluster = New(38, SmallSnapshots);

@@ -116,6 +116,12 @@ internal sealed class SnapshotSchedule(
             // The newest snapshot may lack a write that this caller has seen acknowledged.
             _requests.Add(request);
         }
+        else if (applied == Newest && !_isTaking && IsNewestUnusable && _export is null)
+        {
+            // Nothing else replaces it while the stream is idle, and a backup would go on to read it.
+            _requests.Add(request);
+            Begin(isRewriting: true);
+        }
         else if (applied == Newest && !_isTaking)
         {
             request.Answer(applied == LogIndex.Zero ? new SnapshotFailed("nothing is applied yet") : new SnapshotCompleted(applied));
