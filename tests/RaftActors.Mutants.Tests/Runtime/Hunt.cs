@@ -10,7 +10,7 @@ namespace RaftActors.Mutants.Tests.Runtime;
 /// </summary>
 public sealed class Hunt(MutatedProduct product) : IAsyncLifetime
 {
-    // The processor time of all workers together, so more cores do not give a mutant more lives, and other tests do not give it fewer.
+    // The processor time of all workers together, so more cores do not give a mutant more lives. Busy cores still make each life cost more.
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     // xUnit shows a test's output only at its end.
