@@ -40,12 +40,14 @@ public sealed class LifeProcess : IDisposable
         {
             TestProcess process = _process ??= Start();
             TimeSpan before = ProcessorTimeOf(process);
-            string line = await process.AskAsync(plan);
+            HangWatch watch = new(before);
+            await process.TypeAsync($"{plan}\n");
+            string line = await ReadLineAsync(process, watch);
             TimeOfLastLife = ProcessorTimeOf(process) - before;
             string report = line[..line.LastIndexOf(" in ", StringComparison.Ordinal)];
             while (report.StartsWith("FAILED", StringComparison.Ordinal) && !line.StartsWith("  The trace is in", StringComparison.Ordinal))
             {
-                report += $"\n{line = await process.ReadLineAsync()}";
+                report += $"\n{line = await ReadLineAsync(process, watch)}";
             }
 
             return new LifeReport(report);
@@ -71,6 +73,21 @@ public sealed class LifeProcess : IDisposable
         }
     }
 
+    /// <summary>Waits for the next line of a report. Throws a <see cref="TimeoutException"/> if the life hangs.</summary>
+    private static async Task<string> ReadLineAsync(TestProcess process, HangWatch watch)
+    {
+        Task<string> line = process.ReadLineAsync();
+        while (await Task.WhenAny(line, Task.Delay(HangWatch.Interval)) != line)
+        {
+            if (watch.WhyHung(ProcessorTimeOf(process)) is { } why)
+            {
+                throw new TimeoutException($"The life hangs: {why}. {process}");
+            }
+        }
+
+        return await line;
+    }
+
     private static TimeSpan ProcessorTimeOf(TestProcess process)
     {
         try
@@ -85,5 +102,5 @@ public sealed class LifeProcess : IDisposable
     }
 
     private TestProcess Start() =>
-        TestProgram.Dotnet(Program, "--plans-from-input", "--keep-going", "--out", Traces).LongRunning(TimeSpan.FromMinutes(8)).Start();
+        TestProgram.Dotnet(Program, "--plans-from-input", "--keep-going", "--out", Traces).LongRunning(Timeout.InfiniteTimeSpan).Start();
 }
