@@ -45,6 +45,11 @@ internal sealed class InFlightWindow
     public TimeSpan AnswerTime { get; private set; }
 
     /// <summary>
+    /// How long the latest acknowledged append took. It shows at once that a disk has become slow; the average takes many appends for that.
+    /// </summary>
+    public TimeSpan LatestAnswerTime { get; private set; }
+
+    /// <summary>
     /// When the peer last acknowledged an append. If that is long ago, its average answer time is too old to judge its disk by.
     /// </summary>
     public TimeSpan AnsweredAt { get; private set; }
@@ -75,6 +80,7 @@ internal sealed class InFlightWindow
             Bytes -= oldest.Bytes;
             AnsweredAt = now;
             TimeSpan sample = now - oldest.At;
+            LatestAnswerTime = sample;
             AnswerTime = AnswerTime == TimeSpan.Zero ? sample : AnswerTime + ((sample - AnswerTime) / SmoothingDivisor);
         }
     }

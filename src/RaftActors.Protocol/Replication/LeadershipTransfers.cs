@@ -192,6 +192,13 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
             transfer = transfer with { Target = target.Id, IsAsked = false };
         }
 
+        // The target was prompt when the draining began, but the drained entries may show that its disk has become slow.
+        if (transfer is { ProbeToken: not null, IsWaiting: false, IsAsked: false } && succession.IsTooSlowToElect(target))
+        {
+            GiveUp(leadership, transfer, TransferOutcome.TimedOut);
+            return;
+        }
+
         if (transfer.IsWaiting && IsReady(leadership, transfer, target))
         {
             transfer = StartDraining(transfer);

@@ -25,8 +25,8 @@ internal sealed class Succession(RaftState state)
         && peer is { State: PeerState.Replicating, Flow: { Fitness: Fitness.Fit, IsHeld: false, IsDiskFull: false } };
 
     /// <summary>
-    /// True if the peer acknowledges appends within twice the time of the fastest voter plus a heartbeat interval, and its disk is not
-    /// clearly slower than the others'. A transfer that clients must not notice goes only to such a peer.
+    /// True if the peer acknowledges appends within twice the time of the fastest voter plus a heartbeat interval, and its disk is neither
+    /// clearly slower than the others' nor too slow for an election. A transfer that clients must not notice goes only to such a peer.
     /// </summary>
     public bool IsPrompt(Leadership leadership, PeerProgress peer)
     {
@@ -40,8 +40,16 @@ internal sealed class Succession(RaftState state)
         }
 
         TimeSpan limit = (2 * quickest) + state.Options.HeartbeatInterval;
-        return peer.InFlight.AnswerTime <= limit && !peer.IsStalled(state.Now, limit) && HasFastDisk(leadership, peer);
+        bool answersInTime = peer.InFlight.AnswerTime <= limit && !peer.IsStalled(state.Now, limit);
+        return answersInTime && HasFastDisk(leadership, peer) && !IsTooSlowToElect(peer);
     }
+
+    /// <summary>
+    /// True if the peer's latest append is recent, and took half an election timeout or more. An election needs two writes in a row, the
+    /// candidate's vote and a voter's, so with such disks it times out and is repeated.
+    /// </summary>
+    public bool IsTooSlowToElect(PeerProgress peer) =>
+        HasAnsweredRecently(peer) && peer.InFlight.LatestAnswerTime >= state.Options.ElectionTimeoutMin / 2;
 
     /// <summary>
     /// True unless the peer's disk has recently been clearly slower than another voter's. Its network round trip does not count. The leader
@@ -101,12 +109,11 @@ internal sealed class Succession(RaftState state)
     /// <summary>True if the peer has acknowledged the leader's last entry, so that no voter refuses it for an outdated log.</summary>
     public bool HasWholeLog(PeerProgress peer) => peer.Match == state.Log.Last.Index;
 
-    /// <summary>
-    /// Returns the peer's average time to acknowledge an append. It is zero if the last measurement is old, because its disk may have
-    /// recovered since.
-    /// </summary>
-    private TimeSpan RecentAnswerTime(PeerProgress peer) =>
-        state.Now - peer.InFlight.AnsweredAt < 5 * state.Options.ElectionTimeoutMax ? peer.InFlight.AnswerTime : TimeSpan.Zero;
+    /// <summary>Returns the peer's average time to acknowledge an append; zero if the last measurement is old.</summary>
+    private TimeSpan RecentAnswerTime(PeerProgress peer) => HasAnsweredRecently(peer) ? peer.InFlight.AnswerTime : TimeSpan.Zero;
+
+    /// <summary>False if the peer last acknowledged an append so long ago that its disk may have recovered since.</summary>
+    private bool HasAnsweredRecently(PeerProgress peer) => state.Now - peer.InFlight.AnsweredAt < 5 * state.Options.ElectionTimeoutMax;
 
     /// <summary>
     /// True if the peer's state machine keeps up: it had applied what the leader had applied one or two heartbeats before the answered

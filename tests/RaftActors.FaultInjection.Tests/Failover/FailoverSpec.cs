@@ -25,13 +25,9 @@ public sealed class FailoverSpec(ITestOutputHelper output) : IDisposable
     [SlowDiskFact]
     public Task Callers_do_not_notice_a_slow_disk_or_the_kill_of_the_leader() => RunAsync(Fault.SlowDisk, Fault.Kill);
 
-    // All disks are slowed before any single one is. A node remembers that its disk was the slowest, and hands its leadership over for
-    // that reason alone, also when all disks have just become slow.
     [SlowDiskFact]
     [Trait("Tier", "Extended")]
-    public Task Callers_do_not_notice_any_failure_of_the_leader() => RunAsync(
-        Fault.SlowDisks, Fault.Kill, Fault.SlowDisks, Fault.Freeze, Fault.SlowDisk, Fault.HungDisk,
-        Fault.Kill, Fault.Freeze, Fault.SlowDisk, Fault.HungDisk);
+    public Task Callers_do_not_notice_any_failure_of_the_leader() => RunAsync([.. Enum.GetValues<Fault>(), .. Enum.GetValues<Fault>()]);
 
     public void Dispose() => _nodes.Dispose();
 

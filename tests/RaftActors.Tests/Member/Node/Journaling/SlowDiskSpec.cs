@@ -1,3 +1,4 @@
+using RaftActors.Internal.Client.Requests;
 using RaftActors.TestKit;
 using RaftActors.Tests.Support;
 using static System.TimeSpan;
@@ -113,6 +114,55 @@ public sealed class SlowDiskSpec
 
         Assert.InRange(WriteFor(cluster, leader, FromSeconds(20)), Zero, FromMilliseconds(leaderMs) + Fast);
         Assert.All(cluster.Nodes, node => Assert.Equal(term, node.Status().Term));
+    }
+
+    // A node remembers its slow disk for 10 s, and offers its leadership every 6 s. The disks slow down long before or just at an offer.
+    [Theory]
+    [InlineData(3000, 800)]
+    [InlineData(300, 800)]
+    [InlineData(0, 800)]
+    [InlineData(300, 0)]
+    [InlineData(3000, 2500)]
+    public void Leader_whose_disk_was_the_slowest_stays_while_the_others_are_too_slow_for_an_election(int msBeforeOffer, int leaderMs)
+    {
+        using VirtualCluster cluster = new();
+        (VirtualNode leader, VirtualNode other) = (cluster.Leader(), cluster.Follower());
+        cluster.Local.DelayJournal(leader.Id, FromMilliseconds(100));
+        while (other.Status().Leader == leader.Id)
+        {
+            WriteFor(cluster, other, FromMilliseconds(50));
+        }
+
+        TimeSpan nextOffer = cluster.Local.Now + FromSeconds(6);
+        cluster.Local.HealJournal(leader.Id);
+        Assert.IsType<LeadershipTransferred>(cluster.Wait(cluster.Leader().Stream.TransferLeadershipAsync(leader.Id)));
+        Term term = leader.Until(s => s.Role == Role.Leader).Term;
+        cluster.Advance(nextOffer - FromMilliseconds(msBeforeOffer) - cluster.Local.Now);
+
+        cluster.Nodes.ToList().ForEach(node => cluster.Local.DelayJournal(node.Id, FromMilliseconds(node == leader ? leaderMs : 800)));
+        WriteFor(cluster, leader, FromSeconds(20));
+        Assert.All(cluster.Nodes, node => Assert.Equal(term, node.Status().Term));
+
+        cluster.Nodes.ToList().ForEach(node => cluster.Local.DelayJournal(node.Id, FromMilliseconds(node == leader ? 800 : 0)));
+        WriteFor(cluster, other, FromSeconds(8));
+        Assert.InRange(WriteFor(cluster, other, FromSeconds(5)), Zero, Fast);
+    }
+
+    [Theory]
+    [InlineData(200, true)]
+    [InlineData(600, false)]
+    public void Balancing_moves_a_stream_in_use_only_if_the_disks_are_fast_enough_for_an_election(int syncMs, bool moves)
+    {
+        using VirtualCluster cluster = new();
+        (VirtualNode leader, VirtualNode other) = (cluster.Leader(), cluster.Follower());
+        cluster.Nodes.ToList().ForEach(node => cluster.Local.DelayJournal(node.Id, FromMilliseconds(syncMs)));
+        leader.Write("in use");
+
+        PendingTransferRequest balancing = new(other.Id, FromSeconds(1)) { IsOptional = true, Deadline = MaxValue };
+        leader.Stream.Link.Gate.Submit(balancing);
+
+        Assert.Equal(moves, cluster.Wait(balancing.Task) is LeadershipTransferred);
+        Assert.Equal(moves ? other : leader, cluster.Leader());
     }
 
     [Fact]
