@@ -7,8 +7,8 @@ namespace RaftActors.Dcf.Tests;
 /// <param name="inFiles">Their logs are where a data path puts them, and not in SQLite.</param>
 internal sealed class DcfCluster(bool inFiles = true) : InProcessCluster(3)
 {
-    // An only voter leads at once, so its timeouts can outlast any pause of a busy disk.
-    private const string LongTimeouts = "raft-actors.stream-defaults { election-timeout-min = 10 s, election-timeout-max = 20 s }";
+    /// <summary>An only voter leads at once, so its timeouts can outlast any pause of a busy disk.</summary>
+    public const string LongTimeouts = "raft-actors.stream-defaults { election-timeout-min = 10 s, election-timeout-max = 20 s }";
 
     /// <summary>The configuration of stream 1 with only node 1.</summary>
     public string OneNode => Describe("LEADER");

@@ -98,7 +98,7 @@ public sealed class DcfParamsSpec : IAsyncLifetime
     [Fact]
     public async Task The_log_is_shortened_as_far_as_a_snapshot_covers_it()
     {
-        await using Dcf node = new(new DcfOptions { DataPath = _folder, Config = Settings("journal.db", snapshots: true), StateMachine = _ => new ChainedHashStateMachine() });
+        await using Dcf node = CreateOnlyVoterWithSnapshots();
         await node.StartAsync(1, _cluster.OneNode);
         await UntilLeaderAsync(node);
         LogIndex last = await WriteAsync(node, 10);
@@ -166,7 +166,7 @@ public sealed class DcfParamsSpec : IAsyncLifetime
     public async Task An_applied_index_in_front_of_the_snapshot_is_refused()
     {
         string json = _cluster.OneNode;
-        await using (Dcf first = new(new DcfOptions { DataPath = _folder, Config = Settings("journal.db", snapshots: true), StateMachine = _ => new ChainedHashStateMachine() }))
+        await using (Dcf first = CreateOnlyVoterWithSnapshots())
         {
             await first.StartAsync(1, json);
             await UntilLeaderAsync(first);
@@ -174,7 +174,7 @@ public sealed class DcfParamsSpec : IAsyncLifetime
             Assert.IsType<SnapshotCompleted>(await first.GetStream(One).TakeSnapshotAsync());
         }
 
-        await using Dcf second = new(new DcfOptions { DataPath = _folder, Config = Settings("journal.db", snapshots: true), StateMachine = _ => new ChainedHashStateMachine() });
+        await using Dcf second = CreateOnlyVoterWithSnapshots();
         int called = 0;
         second.RegisterAfterWriter((_, _, _, _, _) => called++);
         second.RegisterConsensusNotify((_, _, _, _) => called++);
@@ -202,9 +202,16 @@ public sealed class DcfParamsSpec : IAsyncLifetime
             async () => await node.GetStream(One).GetStatusAsync() is { Role: Role.Leader, IsReady: true },
             what: "the node leads");
 
+    private Dcf CreateOnlyVoterWithSnapshots() => new(new DcfOptions
+    {
+        DataPath = _folder,
+        Config = ConfigurationFactory.ParseString(DcfCluster.LongTimeouts).WithFallback(Settings("journal.db", snapshots: true)),
+        StateMachine = _ => new ChainedHashStateMachine(),
+    });
+
     private Akka.Configuration.Config Settings(string journal, bool snapshots = false) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING
-        # Writes wait for the SQL journal's first deletion, which compiles its queries: that takes seconds on a busy machine.
+        # The SQL journal's start and its first deletion compile queries, which takes many seconds on a busy machine.
         raft-actors.stream-defaults.client-timeout = 30s
         akka.persistence.journal.plugin = "akka.persistence.journal.sql"
         akka.persistence.journal.sql {
@@ -213,6 +220,7 @@ public sealed class DcfParamsSpec : IAsyncLifetime
           connection-string = {{TestHocon.Quote($"Data Source={_cluster.Folder.File(journal)}")}}
           auto-initialize = true
           replay-filter.mode = fail
+          recovery-event-timeout = 2m
         }
         akka.persistence.snapshot-store.plugin = "{{(snapshots ? "akka.persistence.snapshot-store.local" : "akka.persistence.no-snapshot-store")}}"
         akka.persistence.snapshot-store.local.dir = {{TestHocon.Quote(Path.Combine(_folder, "snapshots"))}}

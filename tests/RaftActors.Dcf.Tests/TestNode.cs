@@ -32,6 +32,9 @@ internal sealed class TestNode
                   connection-string = {{TestHocon.Quote($"Data Source={Path.Combine(folder, $"journal-{id}.db")}")}}
                   auto-initialize = true
                   replay-filter.mode = fail
+
+                  # The first journals of a process compile their queries, which can take over 30 s on a busy machine.
+                  recovery-event-timeout = 2m
                 }
                 akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
                 """)),
