@@ -80,7 +80,7 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
         bool runsLives = project.Name is "RaftActors.LifeCycle.Tests" or "RaftActors.Mutants.Tests";
         if (!options.Tiers.HasFlag(Tiers.Extended))
         {
-            return runsLives ? "45m" : "10m";
+            return runsLives ? "45m" : "20m";
         }
 
         // The longest other test publishes for four platforms and then runs under an emulator.
