@@ -211,18 +211,9 @@ public sealed class DcfParamsSpec : IAsyncLifetime
 
     private Akka.Configuration.Config Settings(string journal, bool snapshots = false) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING
-        # The SQL journal's start and its first deletion compile queries, which takes many seconds on a busy machine.
+        # Writes wait for the SQL journal's first deletion, which compiles its queries: that takes seconds on a busy machine.
         raft-actors.stream-defaults.client-timeout = 30s
-        akka.persistence.journal.plugin = "akka.persistence.journal.sql"
-        akka.persistence.journal.sql {
-          class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
-          provider-name = "SQLite.MS"
-          connection-string = {{TestHocon.Quote($"Data Source={_cluster.Folder.File(journal)}")}}
-          auto-initialize = true
-          replay-filter.mode = fail
-          recovery-event-timeout = 2m
-        }
         akka.persistence.snapshot-store.plugin = "{{(snapshots ? "akka.persistence.snapshot-store.local" : "akka.persistence.no-snapshot-store")}}"
         akka.persistence.snapshot-store.local.dir = {{TestHocon.Quote(Path.Combine(_folder, "snapshots"))}}
-        """);
+        """).WithFallback(TestNode.SqlJournal(_cluster.Folder.File(journal)));
 }

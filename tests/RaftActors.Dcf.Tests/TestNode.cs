@@ -13,6 +13,7 @@ internal sealed class TestNode
     public TestNode(string folder, uint id, bool join, bool inFiles, string more)
     {
         Id = id;
+        Config journal = inFiles ? Config.Empty : SqlJournal(Path.Combine(folder, $"journal-{id}.db"));
         Dcf = new Dcf(new DcfOptions
         {
             DataPath = folder,
@@ -24,20 +25,7 @@ internal sealed class TestNode
                 # The first segment is filled with zeroes and synced, which holds up the disk for all other nodes.
                 raft-actors.journal.wal.segment-size = 1m
                 raft-actors.stream-defaults.heartbeat-interval = 50 ms
-                """)).WithFallback(InProcessCluster.Steady).WithFallback(inFiles ? Config.Empty : ConfigurationFactory.ParseString($$"""
-                akka.persistence.journal.plugin = "akka.persistence.journal.sql"
-                akka.persistence.journal.sql {
-                  class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
-                  provider-name = "SQLite.MS"
-                  connection-string = {{TestHocon.Quote($"Data Source={Path.Combine(folder, $"journal-{id}.db")}")}}
-                  auto-initialize = true
-                  replay-filter.mode = fail
-
-                  # The first journals of a process compile their queries, which can take over 30 s on a busy machine.
-                  recovery-event-timeout = 2m
-                }
-                akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
-                """)),
+                """)).WithFallback(InProcessCluster.Steady).WithFallback(journal),
         });
         TestLog log = TestLog.Current;
         Dcf.RegisterLogOutput((level, source, message, cause) => log.Add($"node {id}", $"[{level}][{source}] {message} {cause}"));
@@ -64,6 +52,22 @@ internal sealed class TestNode
     public ConcurrentQueue<(StreamId Stream, NodeId Leader)> Leaders { get; } = new();
 
     public ConcurrentQueue<Exception> Exceptions { get; } = new();
+
+    /// <summary>The settings for a log in this SQLite file, without a snapshot store.</summary>
+    public static Config SqlJournal(string file) => ConfigurationFactory.ParseString($$"""
+        akka.persistence.journal.plugin = "akka.persistence.journal.sql"
+        akka.persistence.journal.sql {
+          class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
+          provider-name = "SQLite.MS"
+          connection-string = {{TestHocon.Quote($"Data Source={file}")}}
+          auto-initialize = true
+          replay-filter.mode = fail
+
+          # The first journals of a process compile their queries, which can take over 30 s on a busy machine.
+          recovery-event-timeout = 2m
+        }
+        akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
+        """);
 
     /// <summary>Makes it the leader of a stream that has none, as soon as it may stand for election.</summary>
     public Task ElectAsync(StreamId stream) => Dcf.GetStream(stream).CampaignAsync();
