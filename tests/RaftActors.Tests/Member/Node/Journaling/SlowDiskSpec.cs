@@ -128,10 +128,7 @@ public sealed class SlowDiskSpec
         using VirtualCluster cluster = new();
         (VirtualNode leader, VirtualNode other) = (cluster.Leader(), cluster.Follower());
         cluster.Local.DelayJournal(leader.Id, FromMilliseconds(100));
-        while (other.Status().Leader == leader.Id)
-        {
-            WriteFor(cluster, other, FromMilliseconds(50));
-        }
+        cluster.Until(() => other.Write("write"), _ => other.Status().Leader != leader.Id);
 
         TimeSpan nextOffer = cluster.Local.Now + FromSeconds(6);
         cluster.Local.HealJournal(leader.Id);
