@@ -30,7 +30,7 @@ targets() {
   ./build.sh soak     an hour of load and faults on three processes: checks the data, and fails if something keeps growing (Linux)
                       --minutes=N --rate=N (writes a second) --fault-seconds=N --seed=S; plot, samples and logs under artifacts/soak
   ./build.sh pack     NuGet packages under artifacts/packages
-                      --suffix=TEXT (a preview: 0.7.0-TEXT) --no-build (pack what the last build has compiled)
+                      --suffix=TEXT (a preview: 0.8.0-TEXT) --no-build (pack what the last build has compiled)
   ./build.sh docs     the API reference, built with docfx, under artifacts/docs
   ./build.sh format   rewrite white space as .editorconfig says
   ./build.sh verify   read-only: rules, then test --all
