@@ -79,6 +79,9 @@ public sealed class RaftNodeOptions
     /// <summary>The backup folder or file for <see cref="RestoreUntil"/>; null for <see cref="BackupPath"/>.</summary>
     public string? RestoreFrom { get; set; }
 
+    /// <summary>What the cluster that <see cref="RestoreUntil"/> creates is for. See docs/operations/backup.md.</summary>
+    public string? RestoreAs { get; set; }
+
     /// <summary>The address to listen on, when it is not the host of this node in <see cref="Nodes"/>, for instance <c>0.0.0.0</c> in a container.</summary>
     public string? ListenOn { get; set; }
 
@@ -138,6 +141,7 @@ public sealed class RaftNodeOptions
               {{(string.IsNullOrWhiteSpace(BackupPath) ? "" : $"backup.directory = {Quoted(WithNodeId(BackupPath))}")}}
               {{(string.IsNullOrWhiteSpace(RestoreUntil) ? "" : $"backup.restore-until = {Quoted(RestoreUntil)}")}}
               {{(string.IsNullOrWhiteSpace(RestoreFrom) ? "" : $"backup.restore-from = {Quoted(RestoreFrom)}")}}
+              {{(string.IsNullOrWhiteSpace(RestoreAs) ? "" : $"backup.restore-as = {Quoted(RestoreAs)}")}}
               {{(BackupRetention is { } retention ? $"backup.retention = {RetentionText.ToHocon(retention)}" : "")}}
             }
             """);
