@@ -26,7 +26,6 @@ internal static class ExampleNode
         Action<IServiceCollection, IConfiguration> services)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
-        builder.Configuration["Raft:WaitForAllFounders"] ??= "true";
         builder.Logging.ClearProviders().AddSimpleConsole(o => o.SingleLine = true);
         builder.Services.AddAkka(system, akka => streams(akka.WithRaft(builder.Configuration.GetSection("Raft")), builder.Configuration));
         services(builder.Services, builder.Configuration);

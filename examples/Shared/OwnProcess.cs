@@ -21,6 +21,9 @@ internal sealed class OwnProcess : IDisposable
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
+
+            // A demonstration deletes its data folders to start afresh, which a node of production takes for a lost disk.
+            Environment = { ["DOTNET_ENVIRONMENT"] = "Development" },
         })!;
         _ = KeepLogAsync(logFile, heard);
     }

@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 
@@ -13,11 +14,9 @@ public sealed partial class Dcf
 {
     private ImmutableSortedDictionary<string, string> _params = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
-    private string DataPath => Path.GetFullPath(_params.GetValueOrDefault(DcfParams.DataPath, _options.DataPath));
+    private string DataPath => Path.GetFullPath(ConfiguredDataPath);
 
-    private bool HasDataPath => _options.HasDataPath || _params.ContainsKey(DcfParams.DataPath);
-
-    private IReadOnlyList<int> MajorityGroups => _params.TryGetValue(DcfParams.MajorityGroups, out string? groups) ? DcfParams.GroupsOf(groups) : _options.MajorityGroups;
+    private string ConfiguredDataPath => _params.GetValueOrDefault(DcfParams.DataPath, _options.DataPath);
 
     /// <summary>
     /// Sets a parameter by DCF's name (<c>dcf_set_param</c>): <c>ELECTION_TIMEOUT</c>, <c>RUN_MODE</c>, <c>DATA_PATH</c> and so on, in
@@ -135,7 +134,7 @@ public sealed partial class Dcf
 
     private void CheckParams(Config config)
     {
-        string journal = DcfStorage.JournalOf(config);
+        string journal = LogStores.JournalOf(config);
         if (_params.ContainsKey(DcfParams.DataFileSize) && journal != RaftJournal.JournalPluginId)
         {
             throw new DcfConfigurationException($"{DcfParams.DataFileSize} is for the journal raft-actors.journal.wal; the journal of this node is \"{journal}\".");

@@ -26,7 +26,8 @@ public sealed partial class Dcf
         ImmutableArray<DcfStreamNode> mine = config.Of(node);
 
         Config own = OwnConfig();
-        Config storage = DcfStorage.Choose(own, HasDataPath ? DcfStorage.FolderOf(dataPath, node) : null);
+        Config storage = DcfStorage.Choose(own, DcfStorage.FolderOf(dataPath, node));
+        DcfStorage.Check(own.WithFallback(storage), ConfiguredDataPath);
         DcfTls? tls = DcfTls.From(_params, _callbacks.DecryptPwd);
         ActorSystem system = await CreateSystemAsync(mine[0], own.WithFallback(storage), tls).ConfigureAwait(false);
         _system = system;

@@ -6,20 +6,13 @@ namespace RaftActors.Dcf;
 /// <summary>What a node needs besides its id and the cluster configuration.</summary>
 public sealed record DcfOptions
 {
-    private readonly string? _dataPath;
-
     /// <summary>
     /// DCF's DATA_PATH: the folder under which the node keeps what belongs to it, in a folder named by its id: the cluster configuration,
     /// the write-ahead log of its streams, and snapshots. A journal or
     /// snapshot store that <see cref="Config"/> names replaces these files.
-    /// When nobody sets it, the cluster configuration goes to <c>data</c> below the current folder and the log stays in memory: nothing of
-    /// it survives a restart, and the node logs a warning.
+    /// Outside of development it must be an absolute path. The default is <c>data</c> below the working directory.
     /// </summary>
-    public string DataPath
-    {
-        get => _dataPath ?? "data";
-        init => _dataPath = value;
-    }
+    public string DataPath { get; init; } = "data";
 
     /// <summary>
     /// True for a node that is added to streams that exist (<see cref="Dcf.AddMemberAsync"/> on another node): it waits for its leader, and
@@ -53,7 +46,4 @@ public sealed record DcfOptions
     /// of what was applied: a DCF application follows the log through the callbacks.
     /// </summary>
     public Func<StreamId, IStateMachine>? StateMachine { get; init; }
-
-    /// <summary>True when the application has said where the data goes.</summary>
-    internal bool HasDataPath => _dataPath is not null;
 }

@@ -22,7 +22,7 @@ public static class RaftDatabaseExtensions
     /// those. Call it once for each database.
     /// </summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The database's name, the same on every node. Another name is another, empty database.</param>
+    /// <param name="name">The database's name, the same on every node. To rename it, keep its <see cref="RaftStreamOptions.Id"/>.</param>
     /// <param name="importFrom">
     /// The path or connection string of a SQLite file that a new database starts from; null to start empty. The file is read once, and
     /// never changed. Outside of development, a new database does not start without it.

@@ -7,6 +7,7 @@ using Akka.Hosting;
 using RaftActors.Hosting.Applications;
 using RaftActors.Hosting.Problems;
 using RaftActors.Hosting.Starting;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Operations.Restoring;
 
@@ -51,7 +52,7 @@ internal sealed class DeclaredStreams : Setup
             declared = new DeclaredStreams(builder);
             ByBuilder.Add(builder, declared);
             builder.AddSetup(declared).AddSetup(declared._absent).AddSetup(declared.Members)
-                .AddSetup(new HostedStreams(declared.StartEarly));
+                .AddSetup(new HostedStreams(declared.StartEarly)).AddSetup(new RunModes(NodeConfiguration.FindEnvironment));
             ApplicationNode.AddTo(builder);
         }
 
@@ -63,14 +64,15 @@ internal sealed class DeclaredStreams : Setup
         ByBuilder.TryGetValue(builder, out DeclaredStreams? declared) ? declared : null;
 
     /// <summary>Returns the step that starts the stream. It finds that done if a client has needed the stream earlier.</summary>
-    public Func<ActorSystem, Task<RaftStream>> Declare(string name, Type stateMachine, Func<ActorSystem, Task<RaftStream>> start)
+    public Func<ActorSystem, Task<RaftStream>> Declare(
+        string name, StreamId id, Type stateMachine, Func<ActorSystem, Task<RaftStream>> start)
     {
         if (Application is not null && _steps.TryGetValue(name, out Func<ActorSystem, Task<RaftStream>>? ofFirstContainer))
         {
             return ofFirstContainer;
         }
 
-        _absent.Add(name);
+        _absent.Declare(name, id);
         _classes[name] = stateMachine;
         ConditionalWeakTable<ActorSystem, Lazy<Task<RaftStream>>> once = [];
         return _steps[name] = system => once.GetValue(system, _ => new(() => StartAsync(system))).Value;

@@ -46,10 +46,6 @@ internal sealed class HostShutdown : IExtension
         Start = new InterruptedStart(system, Stopping, Started);
         _options = _services.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions();
         Stopping.Register(() => _ = StopAsync(_options.ShutdownTimeout));
-        if (_services.GetService<IHostEnvironment>()?.IsDevelopment() == true)
-        {
-            DevelopmentMode.Enable(system);
-        }
     }
 
     /// <summary>The host has been told to stop. Streams still serve.</summary>

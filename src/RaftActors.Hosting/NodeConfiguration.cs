@@ -3,8 +3,12 @@ extern alias Journal;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.DependencyInjection;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Configuration;
+using RaftActors.Hosting.Testing;
+using RaftActors.Internal.Configuration;
 using Journal::RaftActors.Journal;
 
 namespace RaftActors.Hosting;
@@ -33,6 +37,11 @@ internal static class NodeConfiguration
             {
                 throw new RaftConfigurationException(single.Path, single.Value, "must be a list, or for Members a section, not one value");
             }
+        }
+
+        if (section.GetSection(nameof(RaftNodeOptions.UnusedStreams)) is { Value.Length: > 0 } unused)
+        {
+            throw new RaftConfigurationException(unused.Path, unused.Value, $"must be a list. On a command line, write --{unused.Path}:0");
         }
 
         if (section.GetSection(nameof(RaftNodeOptions.Secret)) is var secret && secret.GetChildren().Any())
@@ -135,6 +144,29 @@ internal static class NodeConfiguration
                 + $"would announce {announced}, so no peer could reach this node. An actor system has one address: give both the same "
                 + "host and port, or set the public host name and port to this node's entry");
         }
+    }
+
+    /// <summary>Options that are set in code, or from another section, leave out a secret in the host's own section <c>Raft</c>.</summary>
+    /// <exception cref="RaftConfigurationException">There is such a secret, and the node uses plaintext.</exception>
+    public static void CheckSecretIsUsed(ActorSystem system)
+    {
+        const string Key = "Raft:Secret";
+        Config config = system.Settings.Config;
+        if (!TestNode.IsIn(system) && !TlsCheck.IsEnabled(config, TlsCheck.SectionOf(config))
+            && DependencyResolver.For(system).Resolver.GetService<IConfiguration>()?[Key] is { Length: > 0 })
+        {
+            throw new RaftConfigurationException(
+                Key, null, "is set, but the options of this node lack it, so the port would use plaintext. Pass it as their Secret");
+        }
+    }
+
+    /// <summary>The environment that the host was told to run in; null if it has only assumed production.</summary>
+    public static string? FindEnvironment(ActorSystem system)
+    {
+        IDependencyResolver services = DependencyResolver.For(system).Resolver;
+        return services.GetService<IHostEnvironment>() is { } environment && !environment.IsProduction()
+            ? environment.EnvironmentName
+            : services.GetService<IConfiguration>()?[HostDefaults.EnvironmentKey];
     }
 
     /// <summary>A message for each. That of the binder speaks of its own options, and does not say which keys are allowed.</summary>

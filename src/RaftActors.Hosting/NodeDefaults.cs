@@ -12,7 +12,7 @@ using RaftActors.Hosting.Testing;
 namespace RaftActors.Hosting;
 
 /// <summary>
-/// The defaults of <see cref="RaftNodeOptions.Bind"/>: a developer needs no setting, and production gets none by accident.
+/// The development node of <see cref="RaftNodeOptions.Bind"/>: a developer needs no setting, and production never gets it by accident.
 /// </summary>
 internal static class NodeDefaults
 {
@@ -23,21 +23,19 @@ internal static class NodeDefaults
     /// <exception cref="RaftConfigurationException">An option is unknown, missing or invalid.</exception>
     public static void Bind(RaftNodeOptions options, IConfiguration section, IHostEnvironment environment)
     {
-        options.WaitForAllFounders = true;
-        options.AllowPlaintext = false;
         NodeConfiguration.Bind(section, options);
         if (TestNode.Current is not null)
         {
             return;
         }
 
-        if (options.Nodes.Count == 0 && environment.IsDevelopment())
+        if (options.Nodes.Count == 0)
         {
+            RequireDevelopment(options, (section as IConfigurationSection)?.Path ?? "Raft", environment);
             UseDevelopmentNode(options, environment);
             return;
         }
 
-        RequirePlacement(options, (section as IConfigurationSection)?.Path ?? "Raft", environment);
         options.HasOnlyCopy = options is { Nodes.Count: 1, Join: false } && string.IsNullOrWhiteSpace(options.BackupPath)
             && !environment.IsDevelopment();
     }
@@ -88,8 +86,8 @@ internal static class NodeDefaults
     private static void UseDevelopmentNode(RaftNodeOptions options, IHostEnvironment environment)
     {
         options.IsDevelopmentNode = true;
-        options.NodeId = Math.Max(options.NodeId, 1);
-        options.Nodes[FormattableString.Invariant($"{options.NodeId}")] = "127.0.0.1:0";
+        options.NodeId = 1;
+        options.Nodes[options.Id] = "127.0.0.1:0";
         if (string.IsNullOrWhiteSpace(options.DataPath))
         {
             options.DataPath = Path.Combine(environment.ContentRootPath, DevelopmentFolder);
@@ -119,9 +117,10 @@ internal static class NodeDefaults
         }
     }
 
-    private static void RequirePlacement(RaftNodeOptions options, string section, IHostEnvironment environment)
+    /// <summary>Each instance without <c>Nodes</c> has a database of its own, so nothing may suggest that it is one of several.</summary>
+    private static void RequireDevelopment(RaftNodeOptions options, string section, IHostEnvironment environment)
     {
-        if (options.Nodes.Count == 0)
+        if (!environment.IsDevelopment())
         {
             throw new RaftConfigurationException(
                 $"{section}:{nameof(options.Nodes)}",
@@ -132,14 +131,23 @@ internal static class NodeDefaults
                 + $"{environment.ContentRootPath}. In a test, call services.AddRaftTestNode()");
         }
 
-        // A member of WithRaftCluster that is no voter has no data.
-        bool hasData = options.NodeId != 0 || string.IsNullOrEmpty(options.Address);
-        if (hasData && string.IsNullOrWhiteSpace(options.DataPath))
+        string? ofRealNode = options switch
+        {
+            { NodeId: not 0 } => nameof(options.NodeId),
+            { Join: true } => nameof(options.Join),
+            { Secret: not null } => nameof(options.Secret),
+            { Tls: not null } => nameof(options.Tls),
+            { ListenOn: not null } => nameof(options.ListenOn),
+            _ => null,
+        };
+        if (ofRealNode is not null)
         {
             throw new RaftConfigurationException(
-                $"{section}:{nameof(options.DataPath)}",
+                $"{section}:{nameof(options.Nodes)}",
                 null,
-                "is missing. Name a folder on a disk that survives restarts and deployments, such as /var/lib/myapp");
+                $"is missing, although {section}:{ofRealNode} is set. The environment is Development, where each instance without Nodes "
+                + "gets a private database. If this is a node of a cluster, correct the environment, which also decides which appsettings "
+                + $"file is read. For a developer's own node, remove {section}:{ofRealNode}");
         }
     }
 }

@@ -25,6 +25,7 @@ internal static class NodeSetup
 
         if (TestNode.Current is null)
         {
+            options.Secret ??= SharedSecret.OfEnvironment();
             NodeDefaults.AdoptRemoting(options, builder.Configuration.GetOrElse(Config.Empty));
             CopyNode.Detect(builder, options);
             Require(options, string.IsNullOrEmpty(options.Address), "is only for a node of WithRaftCluster that has no NodeId");
@@ -38,6 +39,7 @@ internal static class NodeSetup
         {
             NodeDefaults.HideFromGit(options);
             NodeConfiguration.CheckAddress((ExtendedActorSystem)system);
+            NodeConfiguration.CheckSecretIsUsed(system);
             NodeConfiguration.CheckPlugins(system.Settings.Config);
         };
         builder.WithActors((system, _) => AkkaStart.RunStepAsync(() => check(system)));
@@ -63,6 +65,7 @@ internal static class NodeSetup
             options,
             !options.Nodes.Values.Any(voter => $"@{voter}".EndsWith($"@{options.Address}", StringComparison.OrdinalIgnoreCase)),
             "is that of a voter in Nodes. A voter has a NodeId instead");
+        options.Secret ??= SharedSecret.OfEnvironment();
         Config remoting = options.WithRemoting(ConfigurationFactory.ParseString(options.Listener(host, port)));
         return FilterLog(builder, options).AddHocon(remoting, HoconAddMode.Append);
     }

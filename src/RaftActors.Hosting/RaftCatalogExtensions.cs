@@ -4,6 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Hosting.Starting;
+using RaftActors.Internal.Members;
 
 namespace RaftActors.Hosting;
 
@@ -19,7 +20,7 @@ public static class RaftCatalogExtensions
     /// </typeparam>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The catalog's name, which no declared stream may have. Renaming it makes another, empty catalog.</param>
+    /// <param name="name">The catalog's name, which no declared stream may have. It cannot be changed later.</param>
     /// <param name="configure">Changes the defaults.</param>
     /// <exception cref="RaftConfigurationException">An option is invalid, or the name is taken.</exception>
     public static IServiceCollection AddRaftCatalog<TStateMachine, TCommand>(
@@ -43,7 +44,7 @@ public static class RaftCatalogExtensions
             new CatalogLink(provider.GetRequiredService<ActorSystem>(), name, options),
             typeof(TStateMachine),
             typeof(TCommand)));
-        services.AddSingleton<IHostedService>(HostOf).AddSingleton(new DeclaredCatalog(name));
+        services.AddSingleton<IHostedService>(HostOf).AddSingleton(new DeclaredCatalog(CatalogKey.Of(name, options.FirstIdOf(name))));
         services.AddHealthChecks().Add(new HealthCheckRegistration($"raft-catalog-{name}", HostOf, null, ["raft", "ready"]));
         services.AddKeyedSingleton(name, (provider, _) => new RaftCatalog<TCommand>(HostOf(provider)));
         string[] names =

@@ -75,7 +75,8 @@ public static class RaftHostingExtensions
             DeclaredStreams.Of(builder).Members.Streams[options.IdFor(name)] = [.. members];
         }
 
-        Func<ActorSystem, Task<RaftStream>> start = DeclaredStreams.Of(builder).Declare(name, typeof(TStateMachine), system =>
+        StreamId id = options.IdFor(name);
+        Func<ActorSystem, Task<RaftStream>> start = DeclaredStreams.Of(builder).Declare(name, id, typeof(TStateMachine), system =>
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));

@@ -37,23 +37,29 @@ public sealed class RaftNodeOptions
     public bool Join { get; set; }
 
     /// <summary>
-    /// True to found a stream only when all <see cref="Nodes"/> have answered. Recommended for production: new nodes then never found a
-    /// second, empty history while the node with the data is down.
+    /// True, the default, to found a stream only when all <see cref="Nodes"/> have answered, because one that is down may hold its data.
     /// </summary>
-    public bool WaitForAllFounders { get; set; }
+    public bool WaitForAllFounders { get; set; } = true;
 
     /// <summary>
-    /// True to replace a member that returns with an empty disk, without an operator: while the other voters are healthy, it loses its
-    /// vote, catches up as a learner and votes again. Its former disk is refused from then on. Set it on all nodes.
+    /// True, the default, to replace a member that returns with an empty disk, without an operator: while the other voters are healthy,
+    /// it loses its vote, catches up as a learner and votes again. Its former disk is refused from then on. Set it alike on all nodes.
     /// </summary>
-    public bool HealEmptyDisks { get; set; }
+    public bool HealEmptyDisks { get; set; } = true;
+
+    /// <summary>
+    /// The names or IDs of streams that have data on this node, and that the application no longer declares; or <c>all</c>. While other
+    /// such data exists, a new stream is not founded, because it may be that stream under a new name.
+    /// </summary>
+    public IList<string> UnusedStreams { get; set; } = [];
 
     /// <summary>When a deployment is finalized. <see cref="FinalizeMode.Manual"/> on any node holds the whole cluster.</summary>
     public FinalizeMode Finalize { get; set; }
 
     /// <summary>
     /// Where log and snapshots live: on a disk that survives a restart, one folder for each node, outside the host's content root.
-    /// <c>{NodeId}</c> in it stands for this node's ID. When null, <c>data/{NodeId}</c> below the working directory.
+    /// <c>{NodeId}</c> in it stands for this node's ID. Outside of development it is required, and must be an absolute path. The default is
+    /// <c>data/{NodeId}</c> below the working directory.
     /// </summary>
     public string? DataPath { get; set; }
 
@@ -88,7 +94,7 @@ public sealed class RaftNodeOptions
     /// <summary>
     /// A secret of at least 32 characters, the same for all nodes, clients and tools. It gives mutual TLS without certificates, and all
     /// rights to whoever has it. <c>raftactors secret</c> generates one. To replace it, list two with a comma between them: the node
-    /// shows the first, and accepts both.
+    /// shows the first, and accepts both. When null, the environment variable <c>Raft__Secret</c> is used if it is set.
     /// </summary>
     public string? Secret { get; set; }
 
@@ -96,10 +102,9 @@ public sealed class RaftNodeOptions
     public RaftTlsOptions? Tls { get; set; }
 
     /// <summary>
-    /// If false, a node without TLS refuses to listen on any address but loopback. It is true by default, and false after
-    /// <see cref="Bind"/>.
+    /// True to listen beyond loopback without a <see cref="Secret"/> or <see cref="Tls"/>. Something else must then protect the port.
     /// </summary>
-    public bool AllowPlaintext { get; set; } = true;
+    public bool AllowPlaintext { get; set; }
 
     /// <summary>
     /// More settings as HOCON, read strictly. They take precedence over all other options, but cannot switch TLS off.
@@ -115,9 +120,8 @@ public sealed class RaftNodeOptions
     internal string Id => NodeId.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>
-    /// Reads the options with the defaults of <c>AddRaftDatabase</c>. In development, a section without <see cref="Nodes"/> means one node
-    /// on loopback, with its data in the folder <c>.raft</c> of the content root. Otherwise <see cref="Nodes"/>, <see cref="NodeId"/> and
-    /// <see cref="DataPath"/> are required. <see cref="WaitForAllFounders"/> is on, and <see cref="AllowPlaintext"/> is off.
+    /// Reads the options as <c>AddRaftDatabase</c> does. In development, a section that does not describe a node means one node on
+    /// loopback, with its data in the folder <c>.raft</c> of the content root.
     /// </summary>
     /// <param name="section">Usually the section <c>Raft</c> of the application's configuration.</param>
     /// <param name="environment">The host's environment.</param>
@@ -136,8 +140,9 @@ public sealed class RaftNodeOptions
             $$"""
             raft-actors {
               {{(Finalize == FinalizeMode.Automatic ? "" : $"finalize = {Finalize}")}}
-              stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
-              {{(HealEmptyDisks ? "stream-defaults.heal-empty-disks = on" : "")}}
+              {{(WaitForAllFounders ? "" : "stream-defaults.wait-for-all-founders = off")}}
+              {{(HealEmptyDisks ? "" : "stream-defaults.heal-empty-disks = off")}}
+              {{(UnusedStreams.Count == 0 ? "" : $"unused-streams = [{string.Join(", ", UnusedStreams.Select(Quoted))}]")}}
               {{(string.IsNullOrWhiteSpace(BackupPath) ? "" : $"backup.directory = {Quoted(WithNodeId(BackupPath))}")}}
               {{(string.IsNullOrWhiteSpace(RestoreUntil) ? "" : $"backup.restore-until = {Quoted(RestoreUntil)}")}}
               {{(string.IsNullOrWhiteSpace(RestoreFrom) ? "" : $"backup.restore-from = {Quoted(RestoreFrom)}")}}
@@ -155,7 +160,7 @@ public sealed class RaftNodeOptions
             $$"""
             akka.actor.provider = remote
             {{FilteringLoggerMailbox.Setting}}
-            {{(AllowPlaintext ? "" : "akka.remote.dot-netty.tcp.ssl.allow-plaintext = off")}}
+            {{(AllowPlaintext ? "akka.remote.dot-netty.tcp.ssl.allow-plaintext = on" : "")}}
             akka.remote {
               retry-gate-closed-for = 200 ms
               transport-failure-detector.heartbeat-interval = 1 s

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Testing;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Network;
 using RaftActors.Transport;
 
@@ -39,6 +40,7 @@ public static class RaftPluginExtensions
         ArgumentNullException.ThrowIfNull(builder);
         builder.AddHocon(RaftTransport.Config.WithFallback(Adapter), HoconAddMode.Append)
             .WithHealthCheck("raft-clients", RaftHealth.AreClientsServedAsync, tags: ["raft", "ready"]);
+        secret ??= SharedSecret.OfEnvironment();
         if ((tls is not null || secret is not null) && TestNode.Current is null)
         {
             // The transport adapter among these settings enforces the options.

@@ -7,8 +7,7 @@ namespace RaftActors.Hosting;
 public sealed class RaftStreamOptions
 {
     /// <summary>
-    /// The stream's ID, the same on every node; null to derive it from the name. Without an explicit ID, renaming a stream creates a new
-    /// one.
+    /// The stream's ID, the same on every node; null to derive it from the name. To rename a stream, set this to its former ID.
     /// </summary>
     public uint? Id { get; set; }
 

@@ -7,8 +7,6 @@ namespace RaftActors.Node;
 /// <summary>The configuration file of a node, read and looked through before anything starts.</summary>
 internal static class NodeSettings
 {
-    private const string Journal = "akka.persistence.journal.plugin";
-
     /// <summary>Reads a file; the settings of the write-ahead log and of the SQL journal are known too.</summary>
     /// <exception cref="HoconFileException">The file cannot be read or is not HOCON.</exception>
     public static Task<Config> LoadAsync(string path, CancellationToken cancellationToken)
@@ -29,15 +27,6 @@ internal static class NodeSettings
                 null,
                 "names no stream, so this node would have nothing to do. The file needs a section "
                 + "raft-actors { node-id = 1, nodes { 1 = \"host:port\" }, streams = [ { id = 1, state-machine = \"Type, Assembly\" } ] }");
-        }
-
-        if (config.GetString(Journal, "") is not { Length: > 0 } && settings.JournalPlugin.Length == 0)
-        {
-            throw new RaftConfigurationException(
-                Journal,
-                null,
-                $"names no journal, and without one votes and acknowledged writes are gone when this process ends. Write \"{RaftJournal.JournalPluginId}\" "
-                + "or \"akka.persistence.journal.sql\"; \"akka.persistence.journal.inmem\" keeps the journal in memory on purpose");
         }
 
         RemotingCheck.Check(config);

@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using RaftActors.Hosting;
+using RaftActors.Internal.Configuration;
 using RaftActors.Journal;
 
 namespace RaftActors.Node;
@@ -10,7 +11,7 @@ namespace RaftActors.Node;
 /// </summary>
 internal static class PluginSettings
 {
-    private const string AkkaSnapshotFolders = "akka.persistence.snapshot-store.local";
+    private const string AkkaSnapshotFolders = LogStores.AkkaLocalSnapshots;
 
     // What Akka.Persistence itself takes in any plugin's section.
     private static readonly HashSet<string> Common = new(StringComparer.Ordinal)
@@ -20,10 +21,11 @@ internal static class PluginSettings
 
     /// <summary>The plugin of the streams' journal.</summary>
     /// <exception cref="RaftConfigurationException">There is no such plugin.</exception>
-    public static string Journal(Config config) => Plugin(config, "raft-actors.journal.plugin", "akka.persistence.journal.plugin");
+    public static string Journal(Config config) =>
+        Existing(config, LogStores.JournalOf(config), LogStores.JournalKey, LogStores.AkkaJournalKey, RaftJournal.JournalPluginId);
 
-    public static string Snapshots(Config config) =>
-        Plugin(config, "raft-actors.journal.snapshot-plugin", "akka.persistence.snapshot-store.plugin");
+    public static string Snapshots(Config config) => Existing(
+        config, LogStores.SnapshotsOf(config), LogStores.SnapshotsKey, LogStores.AkkaSnapshotsKey, RaftJournal.SnapshotStorePluginId);
 
     /// <exception cref="RaftConfigurationException">A setting is wrong; says which, its value, and what is allowed.</exception>
     /// <exception cref="WalFilesException">A folder cannot be written.</exception>
@@ -46,15 +48,13 @@ internal static class PluginSettings
         }
     }
 
-    private static string Plugin(Config config, string own, string general)
+    private static string Existing(Config config, string plugin, string own, string general, string example)
     {
-        string key = config.GetString(own, "") is { Length: > 0 } ? own : general;
-        string plugin = config.GetString(key, "") ?? "";
-
         // Those of Akka have their sections in references that are read later.
-        if (plugin.Length > 0 && !plugin.StartsWith("akka.persistence.", StringComparison.Ordinal) && !config.HasPath(plugin + ".class"))
+        if (!plugin.StartsWith("akka.persistence.", StringComparison.Ordinal) && !config.HasPath(plugin + ".class"))
         {
-            throw new RaftConfigurationException(key, plugin, $"must be the path of a section that names a class, such as {(general.Contains("snapshot", StringComparison.Ordinal) ? RaftJournal.SnapshotStorePluginId : RaftJournal.JournalPluginId)}");
+            string key = config.GetString(own, "") is { Length: > 0 } ? own : general;
+            throw new RaftConfigurationException(key, plugin, $"must be the path of a section that names a class, such as {example}");
         }
 
         return plugin;

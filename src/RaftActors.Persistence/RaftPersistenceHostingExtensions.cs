@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.DependencyInjection;
 using Akka.Hosting;
 using Akka.Persistence.Hosting;
@@ -35,6 +36,7 @@ public static class RaftPersistenceHostingExtensions
         configure?.Invoke(options);
         if (options.IsDefaultPlugin)
         {
+            options.CheckReplaces(builder.Configuration.GetOrElse(Config.Empty));
             builder.AddHocon($"{RaftPersistence.DefaultJournalKey} = {RaftPersistence.JournalPluginId}", HoconAddMode.Prepend)
                 .AddHocon($"{RaftPersistence.DefaultSnapshotStoreKey} = {RaftPersistence.SnapshotStorePluginId}", HoconAddMode.Prepend);
         }

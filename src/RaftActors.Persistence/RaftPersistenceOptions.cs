@@ -12,6 +12,8 @@ public sealed class RaftPersistenceOptions
 {
     private const string DefaultStream = "raft-persistence";
 
+    private bool? _isDefaultPlugin;
+
     /// <summary>
     /// Where the voters listen: <c>akka.tcp://system@host:port</c>, or <c>host:port</c> if their actor system is named like this one.
     /// Leave it empty on a node of <c>WithRaft</c> to make that node a voter.
@@ -25,10 +27,10 @@ public sealed class RaftPersistenceOptions
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Whether journal and snapshot store become the defaults; true by default. If false, choose them by
-    /// <see cref="RaftPersistence.JournalPluginId"/>, or by <see cref="RaftJournalOptions"/>.
+    /// Whether journal and snapshot store become the defaults. If false, choose them by <see cref="RaftPersistence.JournalPluginId"/>, or
+    /// by <see cref="RaftJournalOptions"/>. It is true unless it is set, and must be set if the application configures another journal.
     /// </summary>
-    public bool IsDefaultPlugin { get; set; } = true;
+    public bool IsDefaultPlugin { get => _isDefaultPlugin ?? true; set => _isDefaultPlugin = value; }
 
     /// <inheritdoc cref="RaftClientOptions.Tls"/>
     public RaftTlsOptions? Tls { get; set; }
@@ -44,10 +46,32 @@ public sealed class RaftPersistenceOptions
         }
         """));
 
+    /// <summary>Persistent actors would recover as empty from the replicated journal, while their events are in the other one.</summary>
+    /// <param name="config">The application's configuration, whose default the replicated journal is, or is about to become.</param>
+    /// <exception cref="RaftConfigurationException">One of its layers names another journal, and the options do not say which is meant.</exception>
+    internal void CheckReplaces(Config config)
+    {
+        if (_isDefaultPlugin is null && FindOtherJournal(config) is { } plugin)
+        {
+            throw new RaftConfigurationException(
+                nameof(IsDefaultPlugin),
+                null,
+                $"must be set, because the application also configures the journal {plugin}, whose events its actors would no longer "
+                + "find. Set this option of the replicated journal to false to keep them there, and copy the events with 'raftactors "
+                + "persistence import'. If that is done, or the replicated journal has them already, set it to true or remove the other");
+        }
+    }
+
     /// <summary>Other HOCON takes precedence, and the application would silently run on another journal than these name.</summary>
     internal void CheckInForce(ActorSystem system)
     {
         Config config = system.Settings.Config;
+        if (RaftPersistence.IsOwnPlugin(config, config.GetString(RaftPersistence.DefaultJournalKey, null)))
+        {
+            // The application may have appended a journal after the call.
+            CheckReplaces(config);
+        }
+
         PersistenceSettings settings = PersistenceSettings.Read(config);
         if (Stream != DefaultStream && Stream != settings.Stream)
         {
@@ -66,5 +90,20 @@ public sealed class RaftPersistenceOptions
             value,
             $"{PersistenceSettings.Path} already has {inForce}, from HOCON or another call of WithRaftPersistence. An actor system has "
             + "one replicated journal, so set this in one place");
+    }
+
+    private static string? FindOtherJournal(Config config)
+    {
+        for (Config? layer = config; layer is not null; layer = layer.Fallback)
+        {
+            string? plugin = layer.GetString(RaftPersistence.DefaultJournalKey, null);
+            if (plugin is not (null or "" or "akka.persistence.journal.inmem" or RaftPersistence.JournalPluginId)
+                && !RaftPersistence.IsOwnPlugin(config, plugin))
+            {
+                return plugin;
+            }
+        }
+
+        return null;
     }
 }

@@ -86,40 +86,49 @@ public sealed class DcfStorageSpec : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_data_path_the_log_is_in_memory_and_the_node_says_so()
+    public async Task Without_a_data_path_the_log_is_below_the_working_directory()
     {
-        // Its metadata goes to the working directory, where another id may have been.
-        uint id = (uint)Random.Shared.Next(1_000, int.MaxValue);
-        string folder = Path.Combine("data", id.ToString(System.Globalization.CultureInfo.InvariantCulture));
-        System.Collections.Concurrent.ConcurrentQueue<string> warnings = new();
+        // Another ID may have left its data there.
+        uint id = (uint)_cluster.Port(1);
+        string cluster = $"1${id}$127.0.0.1${_cluster.Port(1)}$LEADER";
         try
         {
-            await using Dcf node = new();
-            node.RegisterLogOutput((level, _, message, _) =>
+            LogIndex written;
+            await using (Dcf first = new())
             {
-                if (level == Akka.Event.LogLevel.WarningLevel)
-                {
-                    warnings.Enqueue(message);
-                }
-            });
-            await node.StartAsync(id, $"1${id}$127.0.0.1${_cluster.Port(1)}$LEADER");
-            LogIndex last = LogIndex.Zero;
-            for (int i = 0; i < 5; i++)
-            {
-                last = (await node.UniversalWriteAsync(One, "x"u8.ToArray())).Index;
+                await first.StartAsync(id, cluster);
+                written = (await first.UniversalWriteAsync(One, "kept"u8.ToArray())).Index;
             }
 
-            DcfAdminResult truncated = await node.TruncateAsync(One, last);
-            Assert.True(truncated.Success, truncated.Reason);
-            Assert.IsNotType<CommittedEntryFound>(await node.ReadAsync(One, last.Previous));
-            await Poll.UntilAsync(() => warnings.Any(w => w.Contains("memory", StringComparison.Ordinal)));
-            string warning = Assert.Single(warnings, w => w.Contains("memory", StringComparison.Ordinal));
-            Assert.Contains("DATA_PATH", warning, StringComparison.Ordinal);
-            Assert.Equal(["metadata"], Directory.GetFileSystemEntries(folder).Select(Path.GetFileName));
+            await using Dcf again = new();
+            await again.StartAsync(id, cluster);
+            Assert.True((await again.UniversalWriteAsync(One, "more"u8.ToArray())).IsCommitted);
+            Assert.Equal("kept"u8.ToArray(), Assert.IsType<CommittedEntryFound>(await again.ReadAsync(One, written)).Data.ToArray());
         }
         finally
         {
-            TemporaryFolder.Delete(folder);
+            TemporaryFolder.Delete(Path.Combine("data", $"{id}"));
         }
+    }
+
+    [Fact]
+    public async Task Outside_of_development_a_data_path_is_required()
+    {
+        await using Dcf node = new(new DcfOptions { Config = ConfigurationFactory.ParseString("raft-actors.development = off") });
+
+        Exception refusal = await Assert.ThrowsAsync<DcfConfigurationException>(() => node.StartAsync(1, _cluster.OneNode));
+
+        Assert.Matches("DATA_PATH.*must be an absolute path", refusal.Message);
+    }
+
+    [Fact]
+    public async Task Beyond_loopback_a_node_needs_a_secret_or_certificates()
+    {
+        await using Dcf node = new(new DcfOptions { DataPath = _cluster.Folder.Path });
+
+        Exception refusal =
+            await Assert.ThrowsAsync<RaftConfigurationException>(() => node.StartAsync(1, $"1$1$192.0.2.1${_cluster.Port(1)}$LEADER"));
+
+        Assert.Contains("would listen on 192.0.2.1 in plaintext", refusal.Message, StringComparison.Ordinal);
     }
 }

@@ -1,12 +1,11 @@
 using Akka.Configuration;
-using Akka.Event;
 using RaftActors.Journal.Tests.Sqlite;
 using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
-/// <summary>Edits after which a stream would not find its data: node id, stream id, path, plugin.</summary>
+/// <summary>A node whose ID was edited would not find its data. <see cref="AdmissionSpec"/> has the other edits.</summary>
 public sealed class StoredDataSpec : IDisposable
 {
     private readonly TestFolder _folder = new();
@@ -35,24 +34,6 @@ public sealed class StoredDataSpec : IDisposable
         });
     }
 
-    [Fact]
-    public async Task Relative_path_renamed_stream_and_other_plugin_must_be_reported()
-    {
-        // No relative path leads to the temporary folder if that is on another drive.
-        string relative = Path.GetFileName(_folder.Path);
-        Config wal = OnWal(relative);
-        try
-        {
-            await MustWarnAsync(wal, 1, $"starts without data in {Path.GetFullPath(Path.Combine(relative, "log"))}, a path relative");
-            await MustWarnAsync(wal, 2, "streams that have not been started: 1.");
-            await MustWarnAsync(OnSqlite.WithFallback(wal), 1, "but there is a write-ahead log in");
-        }
-        finally
-        {
-            TemporaryFolder.Delete(relative);
-        }
-    }
-
     private static Config OnWal(string folder) => ConfigurationFactory.ParseString($"""
         akka.persistence.journal.plugin = {RaftJournal.JournalPluginId}
         akka.persistence.snapshot-store.plugin = {RaftJournal.SnapshotStorePluginId}
@@ -70,14 +51,6 @@ public sealed class StoredDataSpec : IDisposable
             StateMachine = () => new ChainedHashStateMachine(),
         });
         await started.WriteAsync(new byte[1], repeatable: true);
-    }
-
-    private static async Task MustWarnAsync(Config plugins, uint stream, string text)
-    {
-        await using InProcessCluster cluster = new(1);
-        await WriteAsync(RaftStreams.Get(cluster.StartSystem(1, plugins)), stream, node: 1);
-        await Poll.UntilAsync(
-            () => cluster.Log.OfType<Warning>().Any(line => $"{line}".Contains(text, StringComparison.Ordinal)), what: text);
     }
 
     private static async Task RunAsync(Config plugins, Func<RaftStreams, Task> use)

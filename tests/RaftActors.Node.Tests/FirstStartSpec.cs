@@ -37,8 +37,10 @@ public sealed class FirstStartSpec : IDisposable
     {
         const string Streams = "raft-actors { node-id = 1, nodes { 1 = \"a:1\" }, streams = [ { id = 1, state-machine = x } ] }\n";
 
-        Assert.Equal("akka.persistence.journal.plugin", (await RefusedAsync(Streams)).Key);
-        Assert.Single(NodeSettings.Check(await LoadAsync(Streams + "akka.persistence.journal.plugin = \"akka.persistence.journal.inmem\"")).Streams);
+        Assert.Equal("raft-actors.journal.wal", PluginSettings.Journal(await LoadAsync(Streams)));
+        Assert.Equal("raft-actors.snapshot-store.file", PluginSettings.Snapshots(await LoadAsync(Streams)));
+        const string Memory = "akka.persistence.journal.inmem";
+        Assert.Equal(Memory, PluginSettings.Journal(await LoadAsync($"{Streams}akka.persistence.journal.plugin = {Memory}")));
     }
 
     [Fact]

@@ -54,6 +54,31 @@ public sealed class NodeCommandSpec(ITestOutputHelper log) : IDisposable
     }
 
     [Fact]
+    public async Task The_secret_of_the_environment_protects_a_node_that_has_only_HOCON()
+    {
+        const string Secret = "kTq7Vw2mXb9LzR4nYc6HdF8sJp3GaE5u";
+        string config = LoneNodeFile.Write(_nodes);
+        TestProgram status = Tool.Program("status", "--config", config, "--timeout", "30");
+        await _nodes.Start(1, Tool.Program("node", "--config", config).With("Raft__Secret", Secret)).PrintsAsync("is up");
+
+        await Poll.UntilAsync(() => status.With("Raft__Secret", Secret).RunAsync(), result => result.Is(ExitCode.Ok, "orders"));
+        (await status.RunAsync()).MustBe(ExitCode.Unreachable);
+    }
+
+    [Theory]
+    [InlineData("akka.remote.dot-netty.tcp { hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\" }", "ssl.allow-plaintext = on")]
+    [InlineData("akka.persistence { journal.plugin = \"\", snapshot-store.plugin = \"\" }", "'data/1/log': must be an absolute path")]
+    public async Task An_open_port_or_a_folder_that_moves_is_exit_code_3(string mistake, string says)
+    {
+        string config = LoneNodeFile.Write(_nodes);
+        await File.AppendAllTextAsync(config, $"\n{mistake}");
+
+        (await Tool.Program("node", "--config", config).In(_nodes.Folder.Path).RunAsync()).MustBe(ExitCode.Configuration, says);
+
+        Assert.False(Directory.Exists(_nodes.Folder.File("data")));
+    }
+
+    [Fact]
     public async Task A_database_server_that_is_not_there_is_one_line_and_exit_code_5()
     {
         string config = _nodes.Folder.File("postgresql.conf");

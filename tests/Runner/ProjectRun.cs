@@ -115,6 +115,9 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
                 // A thread that spins for work takes the processor from another project.
                 ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
 
+                // Nodes keep their host records there, which must not pile up in the user's own folder.
+                ["XDG_DATA_HOME"] = Path.GetFullPath(Path.Combine(results, "hosts")),
+
                 // TestProgram reads it.
                 ["RAFT_PRECOMPILED_PROGRAMS"] = project.PrecompiledPrograms,
             },

@@ -22,7 +22,7 @@ internal sealed record CounterNode(ActorSystem System, RaftStream Stream)
             akka.remote.retry-gate-closed-for = 200 ms
             akka.remote.dot-netty.tcp { hostname = "{{address[0]}}", port = {{address[1]}} }
             raft-actors {
-              stream-defaults.wait-for-all-founders = on
+              development = on
               journal { plugin = {{RaftJournal.JournalPluginId}}, snapshot-plugin = {{RaftJournal.SnapshotStorePluginId}} }
               journal.wal.directory = "{{data}}/log"
               snapshot-store.file.directory = "{{data}}/snapshots"

@@ -11,7 +11,7 @@ public static class Launcher
             string[] arguments =
             [
                 typeof(Launcher).Assembly.Location, .. args, $"--Raft:NodeId={node.Key}", $"--urls={node.Value}",
-                $"--Raft:DataPath={Path.GetFullPath(configuration["Raft:DataPath"]!)}", "--Launched=true",
+                $"--Raft:DataPath={Path.GetFullPath(configuration["Raft:DataPath"]!)}", "--Launched=true", "--environment=Development",
             ];
             using Process process = Process.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardInput = true })!;
             Console.WriteLine($"Node {node.Key} is process {process.Id}, at {node.Value}");

@@ -110,13 +110,11 @@ spec:
             - { name: Raft__Nodes__1, value: "counter-1.counter-nodes:4001" }
             - { name: Raft__Nodes__2, value: "counter-2.counter-nodes:4001" }
             - { name: Raft__Nodes__3, value: "counter-3.counter-nodes:4001" }
-            # Otherwise two members with new volumes could found an empty cluster while the third, which has the data, is down.
-            - { name: Raft__WaitForAllFounders, value: "true" }
-            # A member whose volume is lost catches up from the others, and votes again.
-            - { name: Raft__HealEmptyDisks, value: "true" }
             - { name: Raft__ListenOn, value: "0.0.0.0" }
             - { name: Raft__DataPath, value: "/data" }
             - { name: Raft__BackupPath, value: "/backups" }
+            # The image is read-only. Kubernetes starts no pod without its volumes, so this record need not outlive the pod.
+            - { name: Raft__Hocon, value: 'raft-actors.host-directory = "/host"' }
             # Mutual TLS between the members. The README creates the secret.
             - name: Raft__Secret
               valueFrom:
@@ -145,7 +143,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: backups, mountPath: /backups }
+            - { name: host, mountPath: /host }
       volumes:
+        - { name: host, emptyDir: {} }
         - name: backups
           persistentVolumeClaim: { claimName: counter-backups }
   volumeClaimTemplates:

@@ -1,5 +1,8 @@
 using System.Text.Json;
 using Akka.Configuration;
+using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Operations.Admission;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 
@@ -8,30 +11,37 @@ namespace RaftActors.Dcf;
 /// <summary>Where the log of a node goes: into files below its data path, unless its settings name a journal.</summary>
 internal static class DcfStorage
 {
-    /// <summary>Chooses the journal and the snapshot store: settings to stand behind the node's own.</summary>
+    /// <summary>The folders of the journal and the snapshot store, as settings to stand behind the node's own.</summary>
     /// <param name="own">The node's own settings; what they name stays.</param>
-    /// <param name="folder">The node's folder; null when nobody gave a data path, and the log stays in memory.</param>
-    public static Config Choose(Config own, string? folder) =>
-        JournalOf(own).Length > 0 ? RaftJournal.DefaultConfig()
-        : folder is null ? Plugins("akka.persistence.journal.inmem", "akka.persistence.snapshot-store.inmem", string.Empty)
-        : Plugins(RaftJournal.JournalPluginId, RaftJournal.SnapshotStorePluginId, Folders(folder));
+    /// <param name="folder">The node's folder.</param>
+    public static Config Choose(Config own, string folder) => LogStores.NamedJournal(own) is not null
+        ? RaftJournal.DefaultConfig()
+        : ConfigurationFactory.ParseString($"{LogStores.SnapshotsKey} = {RaftJournal.SnapshotStorePluginId}\n{Folders(folder)}")
+            .WithFallback(RaftJournal.DefaultConfig());
 
-    /// <summary>The journal that settings name; empty when they name none.</summary>
-    public static string JournalOf(Config settings)
+    /// <summary>Checks the paths before the node writes its metadata.</summary>
+    /// <exception cref="DcfConfigurationException">One would change with the working directory, or its volume is not mounted.</exception>
+    public static void Check(Config config, string dataPath)
     {
-        string journal = settings.GetString("raft-actors.journal.plugin", string.Empty);
-        return journal.Length > 0 ? journal : settings.GetString("akka.persistence.journal.plugin", string.Empty);
+        RaftSettings settings = new(config);
+        RunMode mode = RunModes.Of(settings);
+        try
+        {
+            if (!LogStores.IsInMemory(config))
+            {
+                DataPaths.RequireFixed($"{DcfParams.DataPath} (DcfOptions.DataPath)", dataPath, mode);
+            }
+
+            DataPaths.Check(config, settings, mode);
+        }
+        catch (RaftActorsException e)
+        {
+            throw new DcfConfigurationException(e.Message, e);
+        }
     }
 
     /// <summary>The folder of one node.</summary>
     public static string FolderOf(string dataPath, NodeId node) => Path.Combine(dataPath, node.ToString());
-
-    private static Config Plugins(string journal, string snapshots, string more) =>
-        ConfigurationFactory.ParseString($"""
-            raft-actors.journal.plugin = "{journal}"
-            raft-actors.journal.snapshot-plugin = "{snapshots}"
-            {more}
-            """).WithFallback(RaftJournal.DefaultConfig());
 
     // HOCON's quoted strings are those of JSON.
     private static string Folders(string folder) =>

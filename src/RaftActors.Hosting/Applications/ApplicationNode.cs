@@ -57,7 +57,7 @@ internal sealed class ApplicationNode : IExtension
 
             foreach (DeclaredCatalog catalog in services.GetServices<DeclaredCatalog>())
             {
-                system.Settings.Setup.Get<AbsentStreams>().Value.Add(catalog.Name);
+                system.Settings.Setup.Get<AbsentStreams>().Value.Declare(catalog.Key);
             }
 
             ApplicationNode node = new(system, declared.Builder, services.GetService<IHostApplicationLifetime>());

@@ -20,8 +20,7 @@ internal sealed class TestNode : IDisposable
     private const string StreamsKey = "raft-actors.streams";
     private const string RightsKey = $"{Tcp}.ssl.rights";
 
-    // In the configuration, where RaftActors.Persistence can see it too.
-    private const string Mark = "raft-actors-test-node";
+    private const string Mark = TlsCheck.TestNodeMark;
 
     private static readonly AsyncLocal<TestNode?> Configuring = new();
 
@@ -151,7 +150,7 @@ internal sealed class TestNode : IDisposable
         Config alone = ConfigurationFactory.ParseString(
             $$"""
             {{Mark}} = on
-            raft-actors.finalize = automatic
+            raft-actors { finalize = automatic, development = on }
             raft-actors.backup { directory = "", restore-until = "", restore-from = "" }
             akka.remote.enabled-transports = ["{{Tcp}}"]
             {{Tcp}} { public-port = 0, enable-ssl = off, ssl { required = off, secret = "" } }

@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Microsoft.Extensions.Configuration;
 using RaftActors.Configuration;
-using RaftActors.Hosting;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.State;
 using RaftActors.Transport;
@@ -15,17 +14,16 @@ internal static class AskingSystem
     private const string Adapters = "akka.remote.dot-netty.tcp.applied-adapters";
 
     /// <summary>
-    /// The configuration file, or without one the secret in the variable <c>Raft__Secret</c>. Null if that cannot be used: the reason has
+    /// The configuration file, if there is one, and the secret in the variable <c>Raft__Secret</c>. Null if that cannot be used: the reason has
     /// been printed then, and the exit code is 3.
     /// </summary>
     public static async Task<Config?> LoadAsync(string? path, CancellationToken cancellationToken)
     {
         try
         {
-            Config config = path is null ? SecretOfEnvironment()
-                : await AppSettingsFile.TryReadAsync(path, cancellationToken).ConfigureAwait(false) is { } options
-                    ? AppSettingsFile.ForAsking(options)
-                : await NodeSettings.LoadAsync(path, cancellationToken).ConfigureAwait(false);
+            Config config = path is null
+                ? SharedSecret.ApplyTo(Config.Empty)
+                : await ReadAsync(path, cancellationToken).ConfigureAwait(false);
             RemotingCheck.Check(config);
             return config;
         }
@@ -89,12 +87,10 @@ internal static class AskingSystem
     public static Task<int> TellAsync(NodeUnreachableException e) =>
         ExitCode.FailAsync(e.Message, e.HasAnswered ? ExitCode.Failure : ExitCode.Unreachable);
 
-    private static Config SecretOfEnvironment()
-    {
-        using ConfigurationManager variables = new();
-        variables.AddEnvironmentVariables();
-        return PortProtection.ToConfig(variables["Raft:Secret"], tls: null, nodes: []);
-    }
+    private static async Task<Config> ReadAsync(string path, CancellationToken cancellationToken) =>
+        await AppSettingsFile.TryReadAsync(path, cancellationToken).ConfigureAwait(false) is { } options
+            ? AppSettingsFile.ForAsking(options)
+            : SharedSecret.ApplyTo(await NodeSettings.LoadAsync(path, cancellationToken).ConfigureAwait(false));
 
     /// <summary>Raises the defaults of Akka.Remote that would end the wait for a silent node sooner.</summary>
     private static Config TransportTimeouts(TimeSpan minWait)

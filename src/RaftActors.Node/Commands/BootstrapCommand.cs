@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Internal.Configuration;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -88,7 +89,7 @@ internal static class BootstrapCommand
 
     private static void CheckDurable(Config config)
     {
-        if (PluginSettings.Journal(config) is "" or "akka.persistence.journal.inmem")
+        if (LogStores.IsInMemory(config))
         {
             throw new ConfigFileException("The journal of this node is in memory (akka.persistence.journal.plugin): what is prepared would be gone when this program ends.");
         }

@@ -3,9 +3,12 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Operations.Admission;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using RaftActors.Transport;
@@ -48,14 +51,16 @@ internal static class NodeCommand
             config = ConfigurationFactory.ParseString(string.Create(CultureInfo.InvariantCulture, $"raft-actors.node-id = {id}")).WithFallback(config);
         }
 
-        return config.WithFallback(RaftActors.Journal.RaftJournal.DefaultConfig());
+        return config.WithFallback(LogStores.DefaultsFor(config));
     }
 
     /// <summary>What cannot work is said before anything begins.</summary>
     public static async Task CheckStorageAsync(Config config, CancellationToken cancellationToken)
     {
         // Settings first: a wrong one must be refused before there are files.
-        NodeId node = NodeSettings.Check(config).NodeId;
+        RaftSettings settings = NodeSettings.Check(config);
+        NodeId node = settings.NodeId;
+        DataPaths.Check(config, settings, RunModes.Of(settings));
         await PeerPort.CheckAsync(config, cancellationToken).ConfigureAwait(false);
         PluginSettings.Check(config);
         await DatabaseCheck.RunAsync(config, cancellationToken).ConfigureAwait(false);
@@ -83,7 +88,8 @@ internal static class NodeCommand
             IEnumerable<string> extensions = config.GetStringList("akka.extensions", []).Where(e => !e.StartsWith(typeof(RaftStreamsExtension).FullName!, StringComparison.Ordinal));
             config = ConfigurationFactory.ParseString($"akka.extensions = [{string.Join(", ", extensions.Select(e => $"\"{e}\""))}]").WithFallback(config);
             await CheckStorageAsync(config, cancellationToken).ConfigureAwait(false);
-            system = await Task.Run(() => ActorSystem.Create(systemName, MemberSystem.Setup(OwnSettings.WithFallback(config).WithFallback(RaftTransport.Config))), cancellationToken).ConfigureAwait(false);
+            ActorSystemSetup setup = MemberSystem.Setup(OwnSettings.WithFallback(config).WithFallback(RaftTransport.Config));
+            system = await Task.Run(() => ActorSystem.Create(systemName, setup), cancellationToken).ConfigureAwait(false);
             return await ServeAsync(system, end).ConfigureAwait(false);
         }
         catch (Exception e)

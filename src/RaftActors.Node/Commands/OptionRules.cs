@@ -71,7 +71,7 @@ internal static class OptionRules
         parsed.GetResult(timeout) is { Implicit: false } ? TimeSpan.FromSeconds(parsed.GetValue(timeout)) : TimeSpan.Zero;
 
     public static Option<string?> TlsConfig() =>
-        new("--config") { Description = "Take TLS from this HOCON file or appsettings.json. Without it, Raft__Secret is read." };
+        new("--config") { Description = "Take TLS from this HOCON file or appsettings.json. Raft__Secret is read too." };
 
     public static Option<string> SystemName() =>
         new("--system") { Description = "Refuse nodes whose ActorSystem has another name.", DefaultValueFactory = _ => AnySystem };

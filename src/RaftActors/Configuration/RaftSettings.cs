@@ -19,6 +19,9 @@ public sealed class RaftSettings
 {
     internal const string Root = ReferenceConf.Root;
 
+    /// <summary>The element of <c>unused-streams</c> that stands for every stream.</summary>
+    internal const string AllStreams = "all";
+
     private readonly Config _streamDefaults;
     private readonly ConditionalWeakTable<Config, StreamSettings> _parsedOverrides = [];
     private readonly Config _referenceStreamDefaults;
@@ -61,6 +64,11 @@ public sealed class RaftSettings
             throw new RaftConfigurationException("raft-actors.state-directory", null, misread);
         }
 
+        HostDirectory = root.Text("host-directory");
+        IsDevelopment = root.Text("development").Equals("auto", StringComparison.OrdinalIgnoreCase) ? null : root.Switch("development");
+        UnusedStreams = SettingsKeys.Elements(merged.GetValue("unused-streams")) is { } unused && unused.All(name => name.IsString())
+            ? [.. unused.Select(name => name.GetString())]
+            : throw new RaftConfigurationException($"{Root}.unused-streams", null, "must be a list of names or IDs, such as [ orders, 7 ]");
         MinFreeDiskSpace = root.Text("min-free-disk-space") == "auto" ? null : root.Size("min-free-disk-space", 0, 1L << 50, true);
         Backup = BackupSettings.Read(merged.GetConfig("backup"));
         Restore = RestoreSettings.Read(merged.GetConfig("backup"), Backup);
@@ -88,6 +96,12 @@ public sealed class RaftSettings
         SettingsReader journal = new(merged.GetConfig("journal"), $"{Root}.journal");
         JournalPlugin = journal.Text("plugin");
         SnapshotPlugin = journal.Text("snapshot-plugin");
+        if (LogStores.NamedJournal(config) is null)
+        {
+            JournalPlugin = LogStores.JournalOf(config);
+            SnapshotPlugin = LogStores.SnapshotsOf(config);
+        }
+
         AllowRepairingReplayFilter = journal.Switch("allow-repairing-replay-filter");
 
         Remoting = new RemotingSettings(merged.GetConfig("remoting"), $"{Root}.remoting");
@@ -125,10 +139,10 @@ public sealed class RaftSettings
     /// <summary><c>stream-defaults</c>.</summary>
     public StreamSettings StreamDefaults { get; }
 
-    /// <summary><c>journal.plugin</c>.</summary>
+    /// <summary><c>journal.plugin</c>, or the write-ahead log if no journal is named. Empty for that of <c>akka.persistence</c>.</summary>
     public string JournalPlugin { get; }
 
-    /// <summary><c>journal.snapshot-plugin</c>.</summary>
+    /// <summary><c>journal.snapshot-plugin</c>, likewise.</summary>
     public string SnapshotPlugin { get; }
 
     /// <summary><c>journal.allow-repairing-replay-filter</c>.</summary>
@@ -139,6 +153,15 @@ public sealed class RaftSettings
 
     /// <summary><c>state-directory</c>; empty for the default.</summary>
     internal string StateDirectory { get; }
+
+    /// <summary><c>host-directory</c>; empty for the default.</summary>
+    internal string HostDirectory { get; }
+
+    /// <summary><c>development</c>; null for <c>auto</c>.</summary>
+    internal bool? IsDevelopment { get; }
+
+    /// <summary><c>unused-streams</c>.</summary>
+    internal ImmutableArray<string> UnusedStreams { get; }
 
     /// <summary><c>min-free-disk-space</c>; null for <c>auto</c>.</summary>
     internal long? MinFreeDiskSpace { get; }

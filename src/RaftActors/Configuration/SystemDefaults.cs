@@ -20,4 +20,18 @@ internal static class SystemDefaults
             system.Settings.InjectTopLevelFallback(All);
         }
     }
+
+    /// <summary>The same for a system that opens the log store, which then also gets the settings of our plugins.</summary>
+    public static void AddWithStoresTo(ActorSystem system)
+    {
+        lock (All)
+        {
+            AddTo(system);
+            Config config = system.Settings.Config;
+            if (LogStores.LacksDefaults(config))
+            {
+                system.Settings.InjectTopLevelFallback(LogStores.DefaultsFor(config));
+            }
+        }
+    }
 }

@@ -8,6 +8,9 @@ namespace RaftActors.Internal.Configuration;
 /// <summary>Refuses settings under which TLS is meant but would not be in force, and warns of those that work but are unsafe.</summary>
 internal static class TlsCheck
 {
+    /// <summary>Set in the configuration of <c>AddRaftTestNode</c>, where every package can see it.</summary>
+    public const string TestNodeMark = "raft-actors-test-node";
+
     private const string Transports = "akka.remote.enabled-transports";
     private const string DefaultSection = "akka.remote.dot-netty.tcp";
     private const string OwnTransport = "RaftActors.Transport.TcpTransport";
@@ -43,6 +46,7 @@ internal static class TlsCheck
         if (!AsksForTls(config, section))
         {
             CheckPlaintext(config);
+            RefuseIgnoredSecret(config, inUse);
             return;
         }
 
@@ -95,19 +99,58 @@ internal static class TlsCheck
             : $"only {OwnTransport} reads {ssl}.trusted-authorities, so a certificate from any public authority has all rights";
     }
 
-    private static void CheckPlaintext(Config config)
+    /// <summary>TLS that lets anyone in protects the port no better than plaintext, and needs the same permission.</summary>
+    /// <param name="config">The complete configuration of an actor system.</param>
+    /// <param name="weakness">The result of <see cref="WhyUnsafe"/>.</param>
+    /// <exception cref="RaftConfigurationException">The node listens beyond loopback, and has no such permission.</exception>
+    public static void RequirePermission(Config config, string weakness)
     {
-        string[] sections = [.. config.GetStringList(Transports, [])];
-        bool isAllowed = sections.Append(DefaultSection).Select(section => $"{section}.ssl.allow-plaintext")
-            .All(key => !config.HasPath(key) || IsOn(config, key));
-        if (!isAllowed && Array.Find(sections, section => !IsEnabled(config, section) && !IsLoopback(HostOf(config, section))) is { } open)
+        string section = SectionOf(config);
+        if (IsEnabled(config, section) && !IsLoopback(HostOf(config, section)) && !MayBeOpen(config, section))
+        {
+            throw new RaftConfigurationException(
+                $"{section}.ssl",
+                null,
+                $"does not protect the port: {weakness}. Correct that, or use a secret. If something else protects the port, set "
+                + $"{section}.ssl.allow-plaintext = on");
+        }
+    }
+
+    /// <summary>Also works on the configuration from which an actor system with remoting is about to be created.</summary>
+    /// <exception cref="RaftConfigurationException">A transport would listen beyond loopback without TLS, and is not allowed to.</exception>
+    public static void CheckPlaintext(Config config)
+    {
+        IEnumerable<string> sections = config.HasPath(Transports) ? config.GetStringList(Transports) : [DefaultSection];
+        if (sections.FirstOrDefault(section => IsOpen(config, section) && !MayBeOpen(config, section)) is { } open)
         {
             throw new RaftConfigurationException(
                 "Raft:Secret",
                 null,
                 $"is missing. This node would listen on {HostOf(config, open)} in plaintext, and anyone who reaches the port would "
                 + "control the process. Generate a secret with 'raftactors secret', and give it to all nodes, for instance in the variable "
-                + "Raft__Secret. If something else protects the port, set Raft:AllowPlaintext to true (in HOCON: ssl.allow-plaintext)");
+                + $"{SharedSecret.Variable}. If something else protects the port, set Raft:AllowPlaintext to true, or in HOCON "
+                + $"{open}.ssl.allow-plaintext = on");
+        }
+    }
+
+    // A transport without a port, such as Akka's TestTransport, opens no socket.
+    private static bool IsOpen(Config config, string section) => (section == DefaultSection || config.HasPath($"{section}.port"))
+        && !IsEnabled(config, section) && !IsLoopback(HostOf(config, section));
+
+    private static bool MayBeOpen(Config config, string section) =>
+        IsOn(config, $"{section}.ssl.allow-plaintext") || IsOn(config, $"{DefaultSection}.ssl.allow-plaintext");
+
+    /// <summary>The port opens before the extension exists, so only the creator of the actor system can apply the variable.</summary>
+    private static void RefuseIgnoredSecret(Config config, string section)
+    {
+        // A test node ignores the settings that protect the application's real nodes.
+        if (!IsEnabled(config, section) && !config.HasPath(TestNodeMark) && SharedSecret.OfEnvironment() is not null)
+        {
+            throw new RaftConfigurationException(
+                SharedSecret.Variable,
+                null,
+                "is set, but this actor system was created without it, and uses plaintext. Create it with "
+                + "ActorSystem.Create(name, MemberSystem.Setup(config)), which applies the secret");
         }
     }
 

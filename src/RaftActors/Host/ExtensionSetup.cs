@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
-using Akka.Persistence.Journal;
 using RaftActors.Configuration;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.Crashes;
@@ -17,7 +16,6 @@ namespace RaftActors.Internal.Host;
 /// <summary>What has to be arranged with the actor system before the first stream.</summary>
 internal static class ExtensionSetup
 {
-    private const string DefaultJournalKey = "akka.persistence.journal.plugin";
     private const string FallbackFilterKey = "akka.persistence.journal-plugin-fallback.replay-filter.mode";
 
     public static IPeerTransport MakeTransport(ExtendedActorSystem system, string className)
@@ -86,7 +84,7 @@ internal static class ExtensionSetup
     public static void CheckReplayFilter(ExtendedActorSystem system, RaftSettings settings, ILoggingAdapter log)
     {
         Config config = system.Settings.Config;
-        string plugin = JournalOf(config, settings);
+        string plugin = LogStores.JournalOf(config);
         BoundReplay(system, plugin);
         string key = $"{plugin}.replay-filter.mode";
         string? chosen = config.HasPath(key) ? config.GetString(key) : config.HasPath(FallbackFilterKey) && UserChose(config) ? config.GetString(FallbackFilterKey) : null;
@@ -105,19 +103,6 @@ internal static class ExtensionSetup
             LogLines.ReplayFilterRepairs(log, plugin, chosen);
         }
     }
-
-    /// <summary>True when the journal of the streams ends with the process.</summary>
-    public static bool KeepsNothing(ExtendedActorSystem system, RaftSettings settings)
-    {
-        Config config = system.Settings.Config;
-        string key = $"{JournalOf(config, settings)}.class";
-        return config.HasPath(key) && Type.GetType(config.GetString(key)) is { } journal && typeof(MemoryJournal).IsAssignableFrom(journal);
-    }
-
-    private static string JournalOf(Config config, RaftSettings settings) =>
-        settings.JournalPlugin.Length > 0
-            ? settings.JournalPlugin
-            : (config.HasPath(DefaultJournalKey) ? config.GetString(DefaultJournalKey) : null) ?? "akka.persistence.journal.inmem";
 
     /// <summary>Journals in databases read a thousand events at a time unless told otherwise, and these may have megabytes each.</summary>
     private static void BoundReplay(ExtendedActorSystem system, string plugin)

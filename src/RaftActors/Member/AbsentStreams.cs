@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor.Setup;
+using RaftActors.Configuration;
 
 namespace RaftActors.Internal.Members;
 
@@ -13,6 +14,8 @@ internal sealed class AbsentStreams : Setup
 
     private readonly ConcurrentDictionary<string, bool> _names = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, string> _waits = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<StreamId, bool> _declaredIds = new();
+    private readonly ConcurrentDictionary<CatalogKey, bool> _declaredCatalogs = new();
 
     public string[] Names => [.. _names.Keys.Order(StringComparer.Ordinal)];
 
@@ -33,6 +36,23 @@ internal sealed class AbsentStreams : Setup
             _waits[database] = reason;
         }
     }
+
+    /// <summary>Adds a stream that the application is going to start.</summary>
+    public void Declare(string name, StreamId id)
+    {
+        _declaredIds[id] = true;
+        Add(name);
+    }
+
+    /// <summary>Adds a catalog that the application is going to start.</summary>
+    public void Declare(CatalogKey catalog)
+    {
+        _declaredCatalogs[catalog] = true;
+        Declare(catalog.Name, RaftSettings.IdOf(catalog.Name));
+    }
+
+    /// <summary>True for those streams, catalogs and their tenants, also after their start.</summary>
+    public bool Declares(StreamId id) => _declaredIds.ContainsKey(id) || _declaredCatalogs.Keys.Any(catalog => catalog.Contains(id));
 
     public void Add(string name) => _names[name] = true;
 

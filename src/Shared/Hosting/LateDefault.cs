@@ -22,8 +22,7 @@ internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path,
 
     /// <summary>Whether the value in this configuration comes from Akka's own defaults, and not from the application.</summary>
     public static bool IsOfAkka(Config config, string path, string? akkaDefault) =>
-        config.GetString(path, null) == akkaDefault && Source(config, path) is var source
-        && Array.Exists(Marks, mark => Source(source, mark) == source && source.HasPath(mark));
+        config.GetString(path, null) == akkaDefault && Array.Exists(Marks, mark => ConfigLayers.IsFromReference(config, path, mark));
 
     /// <summary>Adds several as one layer, because each layer copies the whole configuration.</summary>
     public static void Add(AkkaConfigurationBuilder builder, LateDefault[] defaults)
@@ -63,19 +62,4 @@ internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path,
     public bool IsArray() => false;
 
     public IList<HoconValue> GetArray() => [];
-
-    /// <summary>A layer also shows the values of its fallbacks. The last one with the same element is where that was written.</summary>
-    private static Config Source(Config config, string path)
-    {
-        IHoconElement? element = config.GetValue(path)?.Values.FirstOrDefault();
-        for (Config? layer = config.Fallback; element is not null && layer is not null; layer = layer.Fallback)
-        {
-            if (ReferenceEquals(layer.GetValue(path)?.Values.FirstOrDefault(), element))
-            {
-                config = layer;
-            }
-        }
-
-        return config;
-    }
 }

@@ -8,7 +8,7 @@ namespace RaftActors.Hosting.Tests.Deployments;
 public sealed partial class SafeSamplesSpec
 {
     [Fact]
-    public void Every_sample_that_lists_several_nodes_must_wait_for_all_founders()
+    public void No_sample_that_lists_several_nodes_may_turn_a_safe_default_off()
     {
         string[] folders = ["config", "docs", "examples", "src/RaftActors.Templates"];
         (string Path, string Text)[] samples =
@@ -21,7 +21,7 @@ public sealed partial class SafeSamplesSpec
         ];
 
         Assert.Contains(samples, sample => sample.Path.EndsWith("README.md", StringComparison.Ordinal));
-        Assert.Empty(samples.Where(sample => !Waits().IsMatch(sample.Text)).Select(sample => sample.Path));
+        Assert.Empty(samples.Where(sample => Unsafe().IsMatch(sample.Text)).Select(sample => sample.Path));
     }
 
     [GeneratedRegex(@"[\\/](bin|obj)[\\/]")]
@@ -30,6 +30,6 @@ public sealed partial class SafeSamplesSpec
     [GeneratedRegex("""("Nodes": \{[^}]*"2":)|(\bnodes \{[^}]*\b2 =)|Raft__Nodes__2""")]
     private static partial Regex SeveralNodes();
 
-    [GeneratedRegex("""WaitForAllFounders\W+(value: ")?true|wait-for-all-founders = on""")]
-    private static partial Regex Waits();
+    [GeneratedRegex("""(WaitForAllFounders|HealEmptyDisks)\W+(value: ")?false|(wait-for-all-founders|heal-empty-disks) = off""")]
+    private static partial Regex Unsafe();
 }

@@ -22,14 +22,16 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
         Assert.Equal(_manifest.Pods.Select(p => $"{p}:4001"), Enumerable.Range(1, 3).Select(n => _manifest.Settings[$"Raft:Nodes:{n}"]));
 
     [Fact]
-    public void Members_must_start_together_and_found_only_together()
-    {
+    public void Members_must_start_together() =>
         Assert.Equal("Parallel", $"{_manifest.Of("StatefulSet", "spec", "podManagementPolicy")}");
-        Assert.Equal("true", _manifest.Settings["Raft:WaitForAllFounders"]);
-    }
 
     [Fact]
-    public void Empty_volumes_must_be_healed() => Assert.Equal("true", _manifest.Settings["Raft:HealEmptyDisks"]);
+    public void The_host_record_must_have_a_volume_that_is_not_the_data_s()
+    {
+        YamlNode mount = ((YamlSequenceNode)_manifest.OfContainer("volumeMounts")).Single(m => $"{m["name"]}" == "host");
+
+        Assert.Equal($"raft-actors.host-directory = \"{mount["mountPath"]}\"", _manifest.Settings["Raft:Hocon"]);
+    }
 
     [Fact]
     public void Members_must_get_the_secret_that_the_README_creates()

@@ -143,7 +143,6 @@ public sealed class EmptyDiskSpec
             nodes,
             builder =>
             {
-                builder.Configuration["Raft:HealEmptyDisks"] = builder.Configuration["Raft:WaitForAllFounders"] = "true";
                 builder.Services.AddHealthChecks();
                 if (hasCatalog)
                 {

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftActors.EntityFrameworkCore;
@@ -67,7 +68,6 @@ public sealed class DefaultsSpec : IDisposable
 
     [Theory]
     [InlineData("Raft:Nodes", "only Development runs without settings")]
-    [InlineData("Raft:DataPath", "is missing", "NodeId=1", "Nodes:1=localhost:1")]
     [InlineData("NodeId", "Say which node", "DataPath=data", "Nodes:1=localhost:1")]
     [InlineData("Raft:Secret", "AllowPlaintext", "NodeId=1", "DataPath=data", "Nodes:1=localhost:1", "ListenOn=0.0.0.0")]
     [InlineData("Raft:Secret", "at least 32", "NodeId=1", "DataPath=data", "Nodes:1=localhost:1", "Secret=Tr0ub4dor&3")]
@@ -88,16 +88,101 @@ public sealed class DefaultsSpec : IDisposable
         NewBuilder(Environments.Production, [.. OneNode(), "ListenOn=0.0.0.0", setting]),
         system => Assert.Equal(protocol, AddressOf(system).Protocol));
 
-    [Fact]
-    public void Old_calls_must_keep_their_defaults_and_get_the_new_ones_from_Bind()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(true, "DataPath=data")]
+    [InlineData(false)]
+    [InlineData(false, "DataPath=../data/{NodeId}")]
+    public async Task Every_call_must_refuse_a_data_path_that_moves_with_the_release(bool isOneCall, params string[] settings)
     {
-        HostApplicationBuilder builder = NewBuilder(Environments.Development);
-        RaftNodeOptions options = new();
-        Assert.Equal((false, true), (options.WaitForAllFounders, options.AllowPlaintext));
+        HostApplicationBuilder builder = NewBuilder(Environments.Production, ["NodeId=1", $"Nodes:1={_node.AddressOf(1)}", .. settings]);
+        if (!isOneCall)
+        {
+            builder.Services.AddAkka("mine", akka => akka.WithRaft(builder.Configuration.GetSection("Raft")));
+        }
 
-        options.Bind(builder.Configuration.GetSection("Raft"), builder.Environment);
+        Exception refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => RunAsync(builder));
 
-        Assert.Equal((true, false, Root.File(".raft")), (options.WaitForAllFounders, options.AllowPlaintext, options.DataPath));
+        Assert.Matches("Raft:DataPath.*must be an absolute path", refusal.Message);
+    }
+
+    [Theory]
+    [InlineData("NodeId", "2")]
+    [InlineData("Secret", Site.Secret)]
+    [InlineData("Join", "true")]
+    [InlineData("ListenOn", "0.0.0.0")]
+    public async Task Development_must_not_give_a_node_of_a_cluster_a_private_database(string option, string value)
+    {
+        HostApplicationBuilder builder = NewBuilder(Environments.Development, $"{option}={value}");
+
+        Exception refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => RunAsync(builder));
+
+        Assert.Contains($"is missing, although Raft:{option} is set", refusal.Message);
+        Assert.False(Directory.Exists(Root.File(".raft")));
+    }
+
+    [Theory]
+    [InlineData("ListenOn=0.0.0.0", "is missing. This node would listen on 0.0.0.0 in plaintext")]
+    [InlineData($"Secret={Site.Secret}", "is set, but the options of this node lack it")]
+    public async Task Options_in_code_must_not_leave_the_port_open(string setting, string reason)
+    {
+        HostApplicationBuilder builder = NewBuilder(Environments.Production, setting);
+        builder.Services.AddAkka("mine", akka => akka.WithRaft(options =>
+        {
+            options.NodeId = 1;
+            options.Nodes["1"] = _node.AddressOf(1);
+            options.DataPath = Root.File("data");
+            options.ListenOn = builder.Configuration["Raft:ListenOn"];
+        }));
+
+        Assert.Contains(reason, $"{await Assert.ThrowsAnyAsync<Exception>(() => RunAsync(builder))}");
+    }
+
+    [Fact]
+    public async Task A_renamed_database_must_wait_until_it_is_told_which_data_is_meant()
+    {
+        string former = $"{_name}former";
+        HostApplicationBuilder first = NewBuilder(Environments.Production, OneNode());
+        first.Services.AddRaftDatabase(_name, configure: stream => stream.Id = RaftStreamOptions.IdOf(former).Value);
+        Assert.Equal(1, await StartAndAddAsync(first));
+
+        HostApplicationBuilder renamed = NewBuilder(Environments.Production, OneNode());
+        renamed.Services.AddRaftDatabase(_name);
+        await MustNotServeAsync(renamed, $"does not declare (IDs {RaftStreamOptions.IdOf(former)})");
+
+        HostApplicationBuilder same = NewBuilder(Environments.Production, OneNode());
+        same.Services.AddRaftDatabase(_name, configure: stream => stream.Id = RaftStreamOptions.IdOf(former).Value);
+        Assert.Equal(2, await StartAndAddAsync(same));
+        Assert.Equal(1, await RunAsync(NewBuilder(Environments.Production, [.. OneNode(), $"UnusedStreams:0={former}"])));
+    }
+
+    [Fact]
+    public async Task A_node_without_its_volumes_must_not_import_the_old_file_again()
+    {
+        string source = $"Data Source={Root.File("blogs.db")};Pooling=False";
+        await using (BlogContext plain = new(new DbContextOptionsBuilder<BlogContext>().UseSqlite(source).Options))
+        {
+            await AddAsync(plain);
+        }
+
+        Directory.CreateDirectory(Root.File("backups"));
+        Assert.Equal(2, await StartAndAddAsync(Importing()));
+        string[] volumes = [Root.File("data"), Root.File("backups")];
+        Array.ForEach(volumes, volume => Directory.Move(volume, $"{volume}.unmounted"));
+        Array.ForEach(volumes, volume => Directory.CreateDirectory(volume));
+
+        await MustNotServeAsync(Importing(), "has had data in");
+
+        Array.ForEach(volumes, TemporaryFolder.Delete);
+        Array.ForEach(volumes, volume => Directory.Move($"{volume}.unmounted", volume));
+        Assert.Equal(3, await StartAndAddAsync(Importing()));
+
+        HostApplicationBuilder Importing()
+        {
+            HostApplicationBuilder builder = NewBuilder(Environments.Production, [.. OneNode(), $"BackupPath={Root.File("backups")}"]);
+            builder.Services.AddRaftDatabase(_name, importFrom: source);
+            return builder;
+        }
     }
 
     [Fact]
@@ -225,6 +310,18 @@ public sealed class DefaultsSpec : IDisposable
     {
         await using BlogContext db = new(new DbContextOptionsBuilder<BlogContext>().UseRaft(_name).Options);
         return await AddAsync(db);
+    }
+
+    private async Task MustNotServeAsync(HostApplicationBuilder builder, string reason)
+    {
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        StreamStatus status = await host.Services.GetRequiredService<ActorSystem>().GetRaftStream(_name)
+            .UntilAsync(status => status.HealthReason?.Contains(reason, StringComparison.Ordinal) == true);
+        HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+
+        Assert.Equal((false, HealthStatus.Unhealthy), (status.IsReady, health.Status));
+        await host.StopAsync();
     }
 
     private string[] OneNode() => ["NodeId=1", $"Nodes:1={_node.AddressOf(1)}", $"DataPath={Root.File("data")}"];

@@ -92,6 +92,26 @@ public sealed class HostingSpec
         Assert.Equal("raft-actors.journal.plugin", (await Assert.ThrowsAsync<RaftConfigurationException>(() => cluster.StartAsync(1))).Key);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Another_journal_of_the_application_must_be_replaced_only_on_request(bool isAddedFirst)
+    {
+        const string Journal = "akka.persistence.journal.plugin = akka.persistence.journal.sql";
+        bool isTold = false;
+        await using HostCluster cluster = new(1, streams: akka => akka
+            .AddHocon(isAddedFirst ? Journal : "a = b", HoconAddMode.Append)
+            .WithRaftPersistence(isTold ? options => options.IsDefaultPlugin = true : null)
+            .AddHocon(isAddedFirst ? "a = b" : Journal, HoconAddMode.Append));
+
+        Assert.Equal("IsDefaultPlugin", (await Assert.ThrowsAsync<RaftConfigurationException>(() => cluster.StartAsync(1))).Key);
+
+        isTold = true;
+        cluster.Move(1);
+        await cluster.StartAsync(1);
+        Assert.Equal(1, await Diary.Start(cluster.System(1), "diary").Ask<long>("entry", Poll.Limit));
+    }
+
     [Fact]
     public async Task Options_that_earlier_settings_override_must_stop_the_start()
     {

@@ -17,6 +17,6 @@ public sealed class WalResetSpec
     [Theory]
     [InlineData("3.44.5 3.45.1 3.50.4 3.50.6 3.51.2", true)]
     [InlineData("3.44.6 3.50.7 3.51.3 3.53.3", false)]
-    public void The_SQL_log_store_must_warn_of_exactly_the_affected_versions(string versions, bool isAffected) =>
-        Assert.All(versions.Split(' '), version => Assert.Equal(isAffected, SqliteCheck.WarningFor(version, "journal.db") is not null));
+    public void The_SQL_log_store_must_refuse_exactly_the_affected_versions(string versions, bool isAffected) =>
+        Assert.All(versions.Split(' '), version => Assert.Equal(isAffected, SqliteCheck.WhyUnsafe(version, "journal.db") is not null));
 }

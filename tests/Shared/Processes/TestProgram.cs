@@ -38,6 +38,7 @@ internal sealed record TestProgram(params string[] Words)
     public TestProgram AsBuild() => Environment.GetEnvironmentVariables().Keys.Cast<string>()
         .Where(name => name.StartsWith("MSBuild", StringComparison.OrdinalIgnoreCase))
         .Aggregate(LongRunning(TimeSpan.FromMinutes(8)), (program, name) => program.With(name, null))
+        .With("XDG_DATA_HOME", null)
         .With("MSBUILDDISABLENODEREUSE", "1")
         .With("DOTNET_NOLOGO", "1");
 

@@ -99,6 +99,7 @@ internal sealed class Machine
         akka.stdout-loglevel = OFF
         akka.log-dead-letters = off
         akka.remote.dot-netty.tcp.transport-class = "{{NameOf<MemoryTransport>()}}"
+        akka.remote.dot-netty.tcp.ssl.allow-plaintext = on
         {{(_drive is null ? "raft-actors.journal { plugin = virtual.journal, snapshot-plugin = virtual.snapshots }" : "")}}
         raft-actors.state-directory = {{JsonSerializer.Serialize(States)}}
         virtual.journal { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }

@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Counters;
 using RaftActors;
 using RaftActors.Configuration;
-using RaftActors.Journal;
 using RaftActors.Remoting;
 using RaftActors.Transport;
 
@@ -14,7 +13,7 @@ await await Task.WhenAny(files.Select(RunNodeAsync));
 static async Task RunNodeAsync(string file)
 {
     Config config = await HoconFile.LoadAsync(file);
-    config = config.WithFallback(RaftTransport.Config).WithFallback(RaftJournal.DefaultConfig());
+    config = config.WithFallback(RaftTransport.Config);
     using ActorSystem system = ActorSystem.Create("counters", MemberSystem.Setup(config));
 
     RaftStreams raft = RaftStreams.Get(system);

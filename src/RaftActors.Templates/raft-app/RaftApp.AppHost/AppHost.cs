@@ -12,6 +12,7 @@ foreach ((int id, int port) in new[] { (1, 5001), (2, 5002), (3, 5003) })
     builder.AddProject<Projects.Node>($"node{id}", launchProfileName: null)
         .WithArgs("--environment=Production", $"--Raft:NodeId={id}")
         .WithEnvironment("Raft__Secret", secret)
+        .WithEnvironment("Raft__Hocon", "raft-actors.development = on") // Allows its relative folders.
         .WithHttpEndpoint(port, isProxied: false);
 }
 

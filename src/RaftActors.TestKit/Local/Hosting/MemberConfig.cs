@@ -40,6 +40,7 @@ internal static class MemberConfig
             raft-actors {
               random-seed = "{{seed}}"
               clock = monotonic
+              development = on
               backup.directory = ""
               state-directory = {{JsonSerializer.Serialize(run.Cluster.StateDirectoryOf(run.Member.Id))}}
               remoting.transport = "{{Name<LocalTransport>()}}"

@@ -43,7 +43,7 @@ public static class RaftBootstrap
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(options);
-        SystemDefaults.AddTo(system);
+        SystemDefaults.AddWithStoresTo(system);
         RaftSettings settings = new(system.Settings.Config);
         StreamMembership membership = Check(options);
         StreamSettings stream = settings.ForStream(options.Settings, $"stream {options.Id}.settings");
@@ -85,7 +85,7 @@ public static class RaftBootstrap
             throw new ArgumentException("A state and the index of the last entry that it covers must be given together.", nameof(state));
         }
 
-        SystemDefaults.AddTo(system);
+        SystemDefaults.AddWithStoresTo(system);
         RaftSettings settings = new(system.Settings.Config);
         ConfiguredStream configured = settings.Streams.FirstOrDefault(s => s.Id == id)
             ?? throw new RaftConfigurationException(
@@ -118,7 +118,7 @@ public static class RaftBootstrap
     internal static async Task<(string Journal, string Snapshots)> OpenAsync(
         ActorSystem system, StreamId id, NodeId node, CancellationToken cancellationToken)
     {
-        SystemDefaults.AddTo(system);
+        SystemDefaults.AddWithStoresTo(system);
         RaftSettings settings = new(system.Settings.Config);
         ExtensionSetup.CheckReplayFilter((ExtendedActorSystem)system, settings, Logging.GetLogger(system, typeof(RaftBootstrap)));
         StreamDatabases databases = new(system, settings);

@@ -45,5 +45,7 @@ public sealed partial class RaftStreams
         {
             await OwnThread.Run(() => StoreFolder.Delete(state)).WaitAsync(cancellationToken).ConfigureAwait(false);
         }
+
+        await _admission.OnDeletedAsync(node).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 }

@@ -18,6 +18,7 @@ using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Network.Adapter;
 using RaftActors.Internal.Network.Frames;
 using RaftActors.Internal.Network.Remoting;
+using RaftActors.Internal.Operations.Admission;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.Continuous;
 using RaftActors.Internal.Operations.Purge;
@@ -45,6 +46,7 @@ public sealed partial class RaftStreams : IExtension
     private readonly IPeerTransport _transport;
     private readonly RaftClock _clock;
     private readonly StreamDatabases _databases;
+    private readonly NodeAdmission _admission;
     private readonly RolloutWatch _rollout;
     private readonly CopyMarker? _copy;
     private readonly TaskCompletionSource _supervisorEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -62,7 +64,7 @@ public sealed partial class RaftStreams : IExtension
         _log = Logging.GetLogger(system, this);
         try
         {
-            SystemDefaults.AddTo(system);
+            SystemDefaults.AddWithStoresTo(system);
             Settings = new RaftSettings(system.Settings.Config);
             _clock = new RaftClock(system.Scheduler, Settings.CalendarClock);
             _transport = ExtensionSetup.MakeTransport(system, Settings.Remoting.Transport);
@@ -84,6 +86,7 @@ public sealed partial class RaftStreams : IExtension
             _nodeId = Settings.NodeId.Value;
             _copy = ExtensionSetup.FindCopy(Settings, _log);
             _databases = new StreamDatabases(system, Settings);
+            _admission = new NodeAdmission(this, _databases.StoredData, _log);
             Environment = new NodeEnvironment(
                 Settings,
                 _transport,
@@ -183,15 +186,15 @@ public sealed partial class RaftStreams : IExtension
         }
 
         OwnAddress.Check(definition, _transport, _system, StreamLog.Of(_system, this, definition));
-        await RunningRestores.Of(_system).WaitAsync(definition, cancellationToken).ConfigureAwait(false);
-        await PrepareDatabasesAsync(definition, cancellationToken).ConfigureAwait(false);
+        await PrepareStorageAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);
         StreamLink link = new(definition, settings)
         {
             Resources = Environment.Resources,
             BackupTail = ContinuousBackup?.NewTail(),
             BackupFolder = Settings.Backup?.Folder,
-            FindVeto = LostDataCheck.For(this, definition) is { } check ? check.FindVetoAsync : null,
+            FindVeto = _admission.SearchFor(definition),
+            OnHasData = _admission.OnHasData,
             MaxMessageBytes = Settings.Remoting.MaxMessageBytes,
             Quarantines = QuarantineWatch.Find(ActorSystem),
             OnLeaderless = definition.IsDeclared ? _rollout.OnLeaderless : null,
@@ -202,7 +205,7 @@ public sealed partial class RaftStreams : IExtension
         await EndedOr(started.Task, cancellationToken).ConfigureAwait(false);
 
         // Not before: the settings of Akka's own journals are there when one is opened.
-        if (!Interlocked.Exchange(ref _isMemoryChecked, true) && ExtensionSetup.KeepsNothing(_system, Settings))
+        if (!Interlocked.Exchange(ref _isMemoryChecked, true) && LogStores.IsInMemory(_system.Settings.Config))
         {
             LogLines.JournalInMemory(StreamLog.Of(_system, this, definition), definition.Id, definition.NodeId);
         }
@@ -354,12 +357,13 @@ public sealed partial class RaftStreams : IExtension
         }
     }
 
-    private async ValueTask PrepareDatabasesAsync(StreamDefinition definition, CancellationToken cancellationToken)
+    private async ValueTask PrepareStorageAsync(StreamDefinition definition, CancellationToken cancellationToken)
     {
         try
         {
+            _admission.CheckStart(definition);
+            await RunningRestores.Of(_system).WaitAsync(definition, cancellationToken).ConfigureAwait(false);
             await _databases.PrepareAsync(cancellationToken).ConfigureAwait(false);
-            Environment.Resources.DatabaseWarning = _databases.Warning;
             await _databases.StoredData.RunAsync(definition, cancellationToken).ConfigureAwait(false);
         }
         catch (DatabaseUnusableException e)

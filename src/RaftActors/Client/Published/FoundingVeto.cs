@@ -1,22 +1,44 @@
 namespace RaftActors.Internal.Client.Published;
 
-/// <summary>What keeps an empty member from founding its stream: a backup folder shows that the cluster may have lost its data.</summary>
-/// <param name="By">The node that has that folder, which may be this one.</param>
+/// <summary>What keeps an empty member from founding its stream: a node has signs that the stream has had data before.</summary>
+/// <param name="By">That node, which may be this one.</param>
 /// <param name="Reason">The finding and its remedies, for the operator.</param>
 internal sealed record FoundingVeto(NodeId By, string Reason)
 {
     public static FoundingVeto OfBackups(NodeId self, string folder) =>
         new(self, $"this node has no data, but {folder} holds backups, so no empty stream is founded. {Remedies(folder)}");
 
-    public static FoundingVeto OfFailure(NodeId self, string folder, string failure) => new(
+    public static FoundingVeto OfRecord(NodeId self, string place, string record) => new(
         self,
-        $"this node has no data, and cannot tell whether {folder} holds backups, so no empty stream is founded: {failure.TrimEnd('.')}. "
-        + "Repair that folder, or set another backup path");
+        $"this node has had data in {place}, and has none now, so no empty stream is founded. Check that its volume is mounted, and follow "
+        + "'raftactors status', which knows whether another node still has the data. If none has, restore a backup with Raft:RestoreUntil. "
+        + $"To start empty instead, delete {record}");
+
+    public static FoundingVeto OfAbandonedLog(NodeId self, string folder) => new(
+        self,
+        $"this node has no data, but {folder} holds a write-ahead log that it does not use, so no empty stream is founded. If that is its "
+        + "data, stop the node, and move the data or correct the path. Otherwise move that folder away");
+
+    public static FoundingVeto OfUnclaimedData(NodeId self, string name, IReadOnlyList<StreamId> unclaimed) => new(
+        self,
+        $"this node has data of streams that the application does not declare (IDs {string.Join(", ", unclaimed)}), so no empty stream is "
+        + $"founded. If {name} is one of them under a new name, give it that ID (RaftStreamOptions.Id, or id in HOCON) or its former name. "
+        + "If it is new, list those IDs in Raft:UnusedStreams (raft-actors.unused-streams)");
+
+    /// <param name="self">This node.</param>
+    /// <param name="folder">Its backup folder; null if it has none.</param>
+    /// <param name="failure">What went wrong.</param>
+    public static FoundingVeto OfFailure(NodeId self, string? folder, string failure) => new(
+        self,
+        folder is null
+            ? $"this node cannot tell whether it has had data, so no empty stream is founded: {failure.TrimEnd('.')}"
+            : $"this node has no data, and cannot tell whether {folder} holds backups, so no empty stream is founded: "
+                + $"{failure.TrimEnd('.')}. Repair that folder, or set another backup path");
 
     public static FoundingVeto OfPeer(NodeId peer) => new(
         peer,
-        $"node {peer} has no data, but its backup folder holds backups or cannot be read, so no empty stream is founded. "
-        + Remedies("FOLDER"));
+        $"node {peer} has signs of earlier data, such as backups, so no empty stream is founded. Its health and its log name them, with "
+        + "the remedy. Follow 'raftactors status'");
 
     public static string Remedies(string folder) =>
         "Follow 'raftactors status', which knows whether another node still has the data. If none has, set Raft:RestoreUntil on all nodes, "

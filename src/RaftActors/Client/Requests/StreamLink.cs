@@ -29,11 +29,13 @@ internal sealed class StreamLink : StreamContext
     public BackupTail? BackupTail { get; init; }
 
     /// <summary>
-    /// A function that finds out whether this node vetoes founding the stream as a new, empty one, because its backup folder shows that the
-    /// cluster may have lost its data; its result is null if not. It neither blocks nor fails. The property is null for a member that never
-    /// vetoes.
+    /// A function that finds out whether this node vetoes founding the stream as a new, empty one, because it has signs of earlier data;
+    /// its result is null if not. It neither blocks nor fails. The property is null for a member that never vetoes.
     /// </summary>
     public Func<Task<FoundingVeto?>>? FindVeto { get; init; }
+
+    /// <summary>Called when the member's journal holds a history of its stream, at a start or after the founding. It does not block.</summary>
+    public Action? OnHasData { get; init; }
 
     /// <summary>The node's folder of continuous backups; null if it has none.</summary>
     public string? BackupFolder { get; init; }

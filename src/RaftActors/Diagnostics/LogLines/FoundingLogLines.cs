@@ -14,7 +14,7 @@ internal static class FoundingLogLines
     public static void FoundedByQuorum(ILoggingAdapter log, StreamId stream, NodeId node, string absent) =>
         log.Event(68).Warning(
             "Stream {Stream} node {Node}: founded a new, empty stream without nodes {Absent}. If one of them already holds its data, "
-            + "there are two histories now. Set WaitForAllFounders (wait-for-all-founders) to prevent this",
+            + "there are two histories now. Leave wait-for-all-founders on to prevent this",
             stream, node, absent);
 
     public static void ReplacesAnother(ILoggingAdapter log, StreamId stream, NodeId node, string dropped) =>
@@ -44,30 +44,12 @@ internal static class FoundingLogLines
             + "(docs/operations/membership.md)",
             stream, node, from, evidence);
 
-    public static void NewBesideIdle(ILoggingAdapter log, StreamId stream, string place, string idle) =>
-        log.Event(64).Warning(
-            "Stream {Stream} started empty, while {Place} holds data of streams that have not been started: {Idle}. A different name or "
-            + "id means a different stream; if the stream was renamed, give it its former id",
-            stream, place, idle);
+    public static void EmptyJournal(ILoggingAdapter log, NodeId node, string place) =>
+        log.Event(66).Info("Node {Node} starts without data in {Place}", node, place);
 
-    public static void EmptyJournal(ILoggingAdapter log, NodeId node, string place, bool isRelative)
-    {
-        if (isRelative)
-        {
-            log.Event(65).Warning(
-                "Node {Node} starts without data in {Place}, a path relative to the working directory. This is expected at the first "
-                + "start. If this node has run before, stop it and configure the absolute path of its data",
-                node, place);
-        }
-        else
-        {
-            log.Event(66).Info("Node {Node} starts without data in {Place}", node, place);
-        }
-    }
-
-    public static void UnusedLog(ILoggingAdapter log, NodeId node, string plugin, string place) =>
-        log.Event(67).Warning(
-            "Node {Node} keeps its streams in the journal '{Plugin}', but there is a write-ahead log in {Place}. Data does not move "
-            + "between journals: if the plugin was changed, change it back and replace the node instead",
-            node, plugin, place);
+    public static void NoHostRecord(ILoggingAdapter log, string file, string reason) =>
+        log.Event(74).Warning(
+            "The host's record {File} cannot be changed: {Reason}. Without it, a missing volume looks like a first start. Set "
+            + "raft-actors.host-directory to a folder that this process can write to, outside of the data's volume",
+            file, reason);
 }

@@ -284,8 +284,8 @@ internal static class LogLines
     public static void JournalInMemory(ILoggingAdapter log, StreamId stream, NodeId node) =>
         log.Event(50).Warning(
             "Stream {Stream} node {Node}: its journal is in memory, as for all streams on this node. When the process exits, the "
-            + "entries that it has acknowledged are lost, and the member must be removed and added again. Set raft-actors.journal.plugin "
-            + "to a durable journal, or give a DCF node a data path (DcfOptions.DataPath, DATA_PATH)",
+            + "entries that it has acknowledged are lost, and the member must be removed and added again. Name no journal to get the "
+            + "write-ahead log, or set raft-actors.journal.plugin to another durable one",
             stream, node);
 
     public static void OtherAddressListed(ILoggingAdapter log, StreamId stream, NodeId node, string address, string reason) =>

@@ -27,9 +27,6 @@ internal sealed class NodeResources
     /// <summary>If the node has started with less than it had backed up, as on an old disk: the time of its last file before.</summary>
     public DateTimeOffset? RewoundFrom { get; set; }
 
-    /// <summary>Why the database of the log store or of the snapshots is at risk; null if it is not. Set before a stream starts.</summary>
-    public string? DatabaseWarning { get; set; }
-
     public DiskSpeed Speed { get; } = new();
 
     /// <summary>The worst of the disks that writes need.</summary>

@@ -45,6 +45,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWa
         {
             case Effect.StreamIdentified identified:
                 node.Link.Status.Identity = node.Link.Status.Identity with { Stream = node.Core.Identity };
+                node.Link.OnHasData?.Invoke();
                 LogLines.StreamIdentified(node.Log, Id, Me, identified.Identity);
                 return true;
             case Effect.StrangerRefused refused:

@@ -59,6 +59,9 @@ internal sealed class NodeStart(
 
     public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
 
+    private bool HasChosenSnapshotStore =>
+        environment.Settings.SnapshotPlugin.Length > 0 || environment.SnapshotPlugin is not ("" or SyncedLocalSnapshotStore.PluginId);
+
     private bool IsOnDisk => node.Link.Status.IsOnDisk;
 
     /// <summary>Takes what the actors below report while the node starts.</summary>
@@ -84,7 +87,7 @@ internal sealed class NodeStart(
                 _supportsSnapshots = ready.Traits.SupportsSnapshots;
                 node.Link.Status.IsOnDisk = ready.Typed?.Store is not null;
                 bool hasHash = ready.Traits.IsComparable || ready.Traits.IsTyped;
-                Verdict = new(hasHash && (_supportsSnapshots || environment.SnapshotPlugin.Length > 0), null);
+                Verdict = new(hasHash && (_supportsSnapshots || HasChosenSnapshotStore), null);
                 return MakeCoreWhenReady();
             case VerdictLoaded loaded:
                 if (loaded.Failure is { } failure)
@@ -194,6 +197,11 @@ internal sealed class NodeStart(
             }
 
             stateMachine.Crashes?.OnRecovered(core, isLogNew: _journal.Count == 0, _options.ApplyBeforeOwnDisk);
+            if (core.Founding is not null)
+            {
+                node.Link.OnHasData?.Invoke();
+            }
+
             LogLines.Recovered(node.Log, node.Link.Id, node.Link.Self, _journaled, _readTime, core);
             return core;
         }

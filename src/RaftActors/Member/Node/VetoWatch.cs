@@ -64,7 +64,7 @@ internal sealed class VetoWatch(INode node, IActorRef self)
         }
     }
 
-    /// <summary>A veto ends when the node has got another stream from its cluster, or a folder that failed turns out to be empty.</summary>
+    /// <summary>A veto ends when the node has got another stream from its cluster, or the sign that caused it is gone.</summary>
     public void OnChecked(Checked result)
     {
         _isChecking = false;
@@ -77,7 +77,7 @@ internal sealed class VetoWatch(INode node, IActorRef self)
         if (result.Veto is null)
         {
             // The veto is an option of the core.
-            node.Restart("the backup folder no longer prevents the founding of this stream");
+            node.Restart("no sign of earlier data prevents the founding of this stream any longer");
         }
     }
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Remote.Transport;
 using RaftActors.Internal.Network.Adapter;
+using AkkaTransport = Akka.Remote.Transport.Transport;
 
 namespace RaftActors.Internal.Network;
 
@@ -10,5 +11,6 @@ internal sealed class AdapterProvider : ITransportAdapterProvider
     /// <summary>The name in <c>applied-adapters</c>.</summary>
     public const string Name = "raft-actors";
 
-    public Transport Create(Transport wrappedTransport, ExtendedActorSystem system) => new TransportAdapter(wrappedTransport, system);
+    public AkkaTransport Create(AkkaTransport wrappedTransport, ExtendedActorSystem system) =>
+        new TransportAdapter(wrappedTransport, system);
 }

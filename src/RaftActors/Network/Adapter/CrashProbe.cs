@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
+using AkkaTransport = Akka.Remote.Transport.Transport;
 
 namespace RaftActors.Internal.Network.Adapter;
 
@@ -25,7 +26,7 @@ internal sealed class CrashProbe : IHandleEventListener
         (_scheduler, _onDown, _began) = (scheduler, onDown, scheduler.MonotonicClock);
 
     /// <summary>Calls <paramref name="onDown"/> at most once, on any thread.</summary>
-    public static void Start(Transport transport, IScheduler scheduler, Endpoint member, Action onDown) =>
+    public static void Start(AkkaTransport transport, IScheduler scheduler, Endpoint member, Action onDown) =>
         _ = new CrashProbe(scheduler, onDown).DialAsync(transport, member);
 
     public void Notify(IHandleEvent ev)
@@ -36,7 +37,7 @@ internal sealed class CrashProbe : IHandleEventListener
         }
     }
 
-    private async Task DialAsync(Transport transport, Endpoint member)
+    private async Task DialAsync(AkkaTransport transport, Endpoint member)
     {
         AssociationHandle connection;
         try

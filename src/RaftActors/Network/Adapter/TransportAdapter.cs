@@ -7,6 +7,7 @@ using Akka.Remote.Transport;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
+using AkkaTransport = Akka.Remote.Transport.Transport;
 
 namespace RaftActors.Internal.Network.Adapter;
 
@@ -15,7 +16,7 @@ namespace RaftActors.Internal.Network.Adapter;
 /// addresses nor bytes on the wire, so the peer needs no counterpart. docs/reference/transport.md explains what it is for.
 /// </summary>
 [LogCategory("RaftActors.Network")]
-internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem system) : Transport
+internal sealed class TransportAdapter(AkkaTransport inner, ExtendedActorSystem system) : AkkaTransport
 {
     private const string FailureDetector = "akka.remote.transport-failure-detector";
     private const int MemberPauseSeconds = 4;

@@ -6,6 +6,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Akka.Remote.Transport.DotNetty;
+using AkkaTransport = Akka.Remote.Transport.Transport;
 
 namespace RaftActors.Remoting;
 
@@ -16,12 +17,12 @@ namespace RaftActors.Remoting;
 /// reported as any other, and tried again. Without TLS the transport is used as it is.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GuardedTcpTransport : Transport
+public sealed class GuardedTcpTransport : AkkaTransport
 {
     private const string InnerClass = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";
 
     private readonly ActorSystem? _shield;
-    private readonly Transport _inner;
+    private readonly AkkaTransport _inner;
     private readonly TimeSpan _timeout;
 
     /// <summary>Created by Akka.Remote, which finds the class in <c>akka.remote.dot-netty.tcp.transport-class</c>.</summary>
@@ -37,7 +38,7 @@ public sealed class GuardedTcpTransport : Transport
         _shield = config.GetBoolean("enable-ssl") ? CreateShield(system) : null;
         try
         {
-            _inner = (Transport)Activator.CreateInstance(Type.GetType(InnerClass, throwOnError: true)!, _shield ?? system, config)!;
+            _inner = (AkkaTransport)Activator.CreateInstance(Type.GetType(InnerClass, throwOnError: true)!, _shield ?? system, config)!;
         }
         catch
         {

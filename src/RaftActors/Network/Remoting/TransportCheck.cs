@@ -38,6 +38,7 @@ internal static class TransportCheck
         DotNettySslSetup? setup = system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } given ? given.Value : null;
         if (TlsCheck.WhyUnsafe(config, setup) is { } problem)
         {
+            TlsCheck.RequirePermission(config, problem);
             log.Unsafe(problem);
         }
     }

@@ -30,7 +30,7 @@ internal static class NodeRestore
         IProgress<BackupProgress>? progress,
         CancellationToken token)
     {
-        SystemDefaults.AddTo(system);
+        SystemDefaults.AddWithStoresTo(system);
         RaftSettings settings = new(system.Settings.Config);
         NodeId node = options.NodeId.IsNone ? settings.NodeId : options.NodeId;
         if (node.IsNone)

@@ -9,11 +9,10 @@ namespace RaftActors.Internal.Members.Log.Databases;
 
 /// <summary>Lists what a journal holds, for the journals that belong to one node: the write-ahead log and SQLite files.</summary>
 /// <param name="Place">The full path of the folder or file.</param>
-/// <param name="IsRelative">True when the configured path depends on the working directory.</param>
 /// <param name="ReadAsync">Reads the persistence ids that have events.</param>
-internal sealed record JournalInventory(string Place, bool IsRelative, Func<Task<string[]>> ReadAsync)
+internal sealed record JournalInventory(string Place, Func<Task<string[]>> ReadAsync)
 {
-    // The plugin's assembly and this one do not reference each other, so the request is a string: see WalJournal.ListPersistenceIds.
+    // The plugin has no public messages of its own, so the request is a string: see WalJournal.ListPersistenceIds.
     private const string WalRequest = "list-persistence-ids";
     private const string WalClass = "RaftActors.Journal.WalJournal";
 
@@ -21,20 +20,27 @@ internal sealed record JournalInventory(string Place, bool IsRelative, Func<Task
     public static JournalInventory? Of(ActorSystem system, RaftSettings settings)
     {
         Config config = system.Settings.Config;
-        if (SqlPlugin.Find(config, settings.JournalPlugin, SqlPlugin.JournalKey) is { IsSqlite: true } sqlite)
-        {
-            return SqliteDatabase.FileOf(sqlite.Connection) is { } file
-                ? new(file, !sqlite.Connection.Contains(file, StringComparison.Ordinal), () => Task.Run(() => ReadSqliteAsync(sqlite)))
-                : null;
-        }
-
-        string plugin = PluginOf(config, settings);
-        if (!IsWal(config, plugin) || config.GetString($"{plugin}.directory", null) is not { Length: > 0 } directory)
+        if (FindPlace(config, settings) is not var (_, path))
         {
             return null;
         }
 
-        return new(Path.GetFullPath(directory), !Path.IsPathRooted(directory), () => ReadWalAsync(system, plugin));
+        return SqlPlugin.Find(config, settings.JournalPlugin, SqlPlugin.JournalKey) is { } sqlite
+            ? new(SqliteDatabase.FileOf(sqlite.Connection)!, () => Task.Run(() => ReadSqliteAsync(sqlite)))
+            : new(Path.GetFullPath(path), () => ReadWalAsync(system, PluginOf(config, settings)));
+    }
+
+    /// <summary>The folder or file of such a journal, which may be relative, and the setting that names it. Null for any other.</summary>
+    public static (string Key, string Path)? FindPlace(Config config, RaftSettings settings)
+    {
+        if (SqlPlugin.Find(config, settings.JournalPlugin, SqlPlugin.JournalKey) is { IsSqlite: true } sqlite)
+        {
+            return SqliteDatabase.ConfiguredFileOf(sqlite.Connection) is { } file ? ($"{sqlite.Path}.connection-string", file) : null;
+        }
+
+        string plugin = PluginOf(config, settings);
+        string key = $"{plugin}.directory";
+        return IsWal(config, plugin) && config.GetString(key, null) is { Length: > 0 } directory ? (key, directory) : null;
     }
 
     public static bool IsWal(Config config, string plugin) =>

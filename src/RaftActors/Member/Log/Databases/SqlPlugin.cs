@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Internal.Members.Log.Databases;
 
@@ -13,8 +14,8 @@ namespace RaftActors.Internal.Members.Log.Databases;
 /// <param name="Connection"><c>connection-string</c>.</param>
 internal sealed record SqlPlugin(string Path, string Provider, string Connection)
 {
-    public const string JournalKey = "akka.persistence.journal.plugin";
-    public const string SnapshotStoreKey = "akka.persistence.snapshot-store.plugin";
+    public const string JournalKey = LogStores.AkkaJournalKey;
+    public const string SnapshotStoreKey = LogStores.AkkaSnapshotsKey;
 
     private const string Commit = "synchronous_commit";
 

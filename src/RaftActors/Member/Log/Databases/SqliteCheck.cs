@@ -10,13 +10,12 @@ internal static class SqliteCheck
 {
     private const int Full = 2;
 
-    /// <returns>A warning for health; null if there is none.</returns>
-    /// <exception cref="DatabaseUnusableException">It would lose acknowledged writes in a power cut, or cannot be written.</exception>
-    public static async Task<string?> RunAsync(SqlPlugin plugin, string file, CancellationToken cancellationToken)
+    /// <exception cref="DatabaseUnusableException">It could lose acknowledged writes, or cannot be written.</exception>
+    public static async Task RunAsync(SqlPlugin plugin, string file, CancellationToken cancellationToken)
     {
         if (DatabaseDriver.Connect(plugin) is not { } connection)
         {
-            return null;
+            return;
         }
 
         await using (connection.ConfigureAwait(false))
@@ -28,6 +27,10 @@ internal static class SqliteCheck
                     async () =>
                     {
                         await connection.OpenAsync(cancellationToken).ConfigureAwait(false);
+                        if (WhyUnsafe(connection.ServerVersion, file) is { } bug)
+                        {
+                            throw new DatabaseUnusableException($"{bug}.");
+                        }
 
                         // Write-ahead logging is a property of the file: one sync per commit instead of two or three, and readers and the writer do not wait for each other.
                         if (await connection.AskAsync("PRAGMA journal_mode", cancellationToken).ConfigureAwait(false) != "wal")
@@ -44,7 +47,6 @@ internal static class SqliteCheck
                         }
                     },
                     cancellationToken).ConfigureAwait(false);
-                return WarningFor(connection.ServerVersion, file);
             }
             catch (DbException e)
             {
@@ -54,7 +56,7 @@ internal static class SqliteCheck
     }
 
     /// <summary>The plugin writes and checkpoints on connections of its own, so only another library avoids the WAL-reset bug.</summary>
-    public static string? WarningFor(string version, string file) => Version.TryParse(version, out Version? parsed) && !IsFixed(parsed)
+    public static string? WhyUnsafe(string version, string file) => Version.TryParse(version, out Version? parsed) && !IsFixed(parsed)
         ? $"SQLite {version} has the WAL-reset bug, which can corrupt {file}. Deploy SQLite 3.51.3 or later, as in "
             + "SQLitePCLRaw.bundle_e_sqlite3 2.1.12 and 3.0.5"
         : null;

@@ -8,6 +8,18 @@ internal static class SqliteDatabase
     /// <summary>The full path of the database's file, links followed; null for one in memory.</summary>
     public static string? FileOf(string connection)
     {
+        if (ConfiguredFileOf(connection) is not { } source)
+        {
+            return null;
+        }
+
+        string path = Path.GetFullPath(source);
+        return File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
+    }
+
+    /// <summary>That path as it is written, which may be relative.</summary>
+    public static string? ConfiguredFileOf(string connection)
+    {
         DbConnectionStringBuilder builder = new() { ConnectionString = connection };
         string source = Value(builder, "Data Source", "DataSource", "Filename");
         if (source.StartsWith("file:", StringComparison.OrdinalIgnoreCase))
@@ -16,13 +28,8 @@ internal static class SqliteDatabase
             source = parts.Length > 1 && parts[1].Contains("mode=memory", StringComparison.OrdinalIgnoreCase) ? "" : Uri.UnescapeDataString(parts[0]);
         }
 
-        if (source.Length == 0 || source == ":memory:" || Value(builder, "Mode").Equals("Memory", StringComparison.OrdinalIgnoreCase))
-        {
-            return null;
-        }
-
-        string path = Path.GetFullPath(source);
-        return File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
+        bool isInMemory = source is "" or ":memory:" || Value(builder, "Mode").Equals("Memory", StringComparison.OrdinalIgnoreCase);
+        return isInMemory ? null : source;
     }
 
     public static bool SharesCache(string connection) =>

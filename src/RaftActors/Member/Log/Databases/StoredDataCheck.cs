@@ -1,32 +1,25 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Databases;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 
 namespace RaftActors.Internal.Members.Log.Databases;
 
 /// <summary>
-/// Compares what the journal holds with what is started on it. A stream looks only under its own persistence id, so after an edit of the
-/// node id, the stream id, the path or the plugin it would find nothing and begin empty. Thread-safe.
+/// Lists the streams in the journal, and checks that they belong to this node. A member looks only under its own persistence id, so on
+/// another node's data it would find nothing and begin empty. Thread-safe.
 /// </summary>
 internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
 {
-    private const string WalDirectory = "raft-actors.journal.wal.directory";
-    private const int MaxNamed = 10;
-
-    /// <summary>The time that an application has to start its other streams before their data is called unused.</summary>
-    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(3);
-
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(RaftStreams));
     private readonly SemaphoreSlim _one = new(1, 1);
     private readonly HashSet<NodeId> _nodes = [];
-    private readonly ConcurrentDictionary<StreamId, bool> _started = new();
     private JournalInventory? _inventory;
-    private ILookup<StreamId, NodeId>? _stored;
-    private bool _looksForUnused;
+    private volatile ILookup<StreamId, NodeId>? _stored;
+
+    /// <summary>The streams that had events before the first one started. Empty for a journal that cannot be listed.</summary>
+    public IEnumerable<StreamId> Streams => _stored?.Select(stream => stream.Key) ?? [];
 
     /// <summary>Completes synchronously for journals that cannot be listed.</summary>
     /// <exception cref="DatabaseUnusableException">The journal belongs to another node.</exception>
@@ -40,7 +33,10 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
             {
                 _inventory = JournalInventory.Of(system, settings);
                 _stored = await ReadAsync(cancellationToken).ConfigureAwait(false);
-                ReportEmpty(node);
+                if (_inventory is not null && _stored.Count == 0)
+                {
+                    FoundingLogLines.EmptyJournal(_log, node, _inventory.Place);
+                }
             }
             else if (!OtherOwner(stream, node).IsNone)
             {
@@ -56,7 +52,6 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
             }
 
             _nodes.Add(node);
-            NoteStart(stream, _stored, mayBeRenamed: definition.IsDeclared);
         }
         finally
         {
@@ -75,44 +70,5 @@ internal sealed class StoredDataCheck(ActorSystem system, RaftSettings settings)
     {
         IEnumerable<NodeId> owners = _stored!.Contains(stream) || node != settings.NodeId ? _stored[stream] : _stored.SelectMany(s => s);
         return owners.Any(owner => owner == node || _nodes.Contains(owner)) ? NodeId.None : owners.FirstOrDefault();
-    }
-
-    private void ReportEmpty(NodeId node)
-    {
-        if (_stored!.Count > 0)
-        {
-            return;
-        }
-
-        if (_inventory is not null)
-        {
-            FoundingLogLines.EmptyJournal(_log, node, _inventory.Place, _inventory.IsRelative && !DevelopmentMode.IsOn(system));
-        }
-
-        if (system.Settings.Config.GetString(WalDirectory, null) is { Length: > 0 } wal && Directory.Exists(wal)
-            && !string.Equals(Path.GetFullPath(wal), _inventory?.Place, StringComparison.Ordinal))
-        {
-            FoundingLogLines.UnusedLog(_log, node, JournalInventory.PluginOf(system.Settings.Config, settings), Path.GetFullPath(wal));
-        }
-    }
-
-    private void NoteStart(StreamId stream, ILookup<StreamId, NodeId> stored, bool mayBeRenamed)
-    {
-        if (stored.Contains(stream))
-        {
-            _started[stream] = true;
-        }
-        else if (mayBeRenamed && stored.Count > _started.Count && !_looksForUnused)
-        {
-            _looksForUnused = true;
-            system.Scheduler.Advanced.ScheduleOnce(StartTime, () =>
-            {
-                StreamId[] unused = [.. stored.Select(s => s.Key).Where(id => !_started.ContainsKey(id)).Order().Take(MaxNamed)];
-                if (unused.Length > 0)
-                {
-                    FoundingLogLines.NewBesideIdle(_log, stream, _inventory!.Place, string.Join(", ", unused));
-                }
-            });
-        }
     }
 }

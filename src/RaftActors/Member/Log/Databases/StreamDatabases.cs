@@ -2,7 +2,9 @@ using System.Data.Common;
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Databases;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Members.Snapshots;
 
 namespace RaftActors.Internal.Members.Log.Databases;
 
@@ -26,10 +28,9 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
     public string JournalPlugin => SqlPlugin.IdForStreams(system.Settings.Config, settings.JournalPlugin, SqlPlugin.JournalKey);
 
     /// <summary>The same of their snapshot store.</summary>
-    public string SnapshotPlugin => SqlPlugin.IdForStreams(system.Settings.Config, settings.SnapshotPlugin, SqlPlugin.SnapshotStoreKey);
-
-    /// <summary>Why a database is at risk; null if none is. Known after <see cref="PrepareAsync"/>.</summary>
-    public string? Warning { get; private set; }
+    public string SnapshotPlugin => LogStores.SnapshotsOf(system.Settings.Config) == LogStores.AkkaLocalSnapshots
+        ? SyncedLocalSnapshotStore.PluginId
+        : SqlPlugin.IdForStreams(system.Settings.Config, settings.SnapshotPlugin, SqlPlugin.SnapshotStoreKey);
 
     private IEnumerable<SqlPlugin> Plugins => new[]
     {
@@ -85,7 +86,7 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
             {
                 SqliteFileLock held = await LockAsync(file, cancellationToken).ConfigureAwait(false);
                 system.RegisterOnTermination(held.Dispose);
-                Warning = await SqliteCheck.RunAsync(plugin, file, cancellationToken).ConfigureAwait(false) ?? Warning;
+                await SqliteCheck.RunAsync(plugin, file, cancellationToken).ConfigureAwait(false);
                 SqliteDatabase.Restrict(file);
             }
         }

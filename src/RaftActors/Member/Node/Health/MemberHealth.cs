@@ -29,7 +29,6 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.Uncompared(),
         member => member.NotBackedUp(),
         member => member.RestoredWithOtherSqlite(),
-        member => member.DatabaseAtRisk(),
         member => member.InCopy(),
     ];
 
@@ -266,9 +265,6 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         node.Link.Definition.IsDeclared && node.Link.Resources.Backups?.Invoke().Problem is { } why ? (StreamHealth.Degraded, why) : null;
 
     private Finding? RestoredWithOtherSqlite() => node.Link.Status.RestoreWarning is { } why ? (StreamHealth.Degraded, why) : null;
-
-    private Finding? DatabaseAtRisk() =>
-        node.Link.Definition.IsDeclared && node.Link.Resources.DatabaseWarning is { } why ? (StreamHealth.Degraded, why) : null;
 
     private Finding? InCopy() =>
         node.Link.Definition is { IsInCopy: true, IsDeclared: true } ? (StreamHealth.Degraded, CopyMarker.Reason) : null;

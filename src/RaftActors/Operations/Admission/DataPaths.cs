@@ -1,0 +1,93 @@
+using Akka.Configuration;
+using RaftActors.Configuration;
+using RaftActors.Databases;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Members.Log.Databases;
+using RaftActors.Internal.Members.Snapshots;
+using RaftActors.Journal;
+
+namespace RaftActors.Internal.Operations.Admission;
+
+/// <summary>Checks, before anything is written, that a node's paths lead to where its data is.</summary>
+internal static class DataPaths
+{
+    private const string WalKey = RaftJournal.JournalPluginId + ".directory";
+
+    /// <exception cref="RaftConfigurationException">A path would change with the working directory.</exception>
+    /// <exception cref="DatabaseUnusableException">The volume that holds the data is not mounted.</exception>
+    public static void Check(Config config, RaftSettings settings, RunMode mode)
+    {
+        foreach ((string key, string path) in ConfiguredPaths(config, settings))
+        {
+            RequireFixed(key, path, mode);
+        }
+
+        HostRecord.Of(config, settings, mode)?.RequireVolume();
+    }
+
+    /// <summary>A deployment that starts the next release in a folder of its own would find nothing at a relative path.</summary>
+    /// <exception cref="RaftConfigurationException">The path is relative, outside of development.</exception>
+    public static void RequireFixed(string key, string path, RunMode mode)
+    {
+        if (mode == RunMode.Production && !Path.IsPathFullyQualified(path))
+        {
+            throw new RaftConfigurationException(
+                key,
+                path,
+                $"must be an absolute path on a disk that survives deployments. This one now means {Path.GetFullPath(path)}, and would "
+                + "change with the working directory. If the node has run before, name the place where its data already is. "
+                + "For development, set the variable DOTNET_ENVIRONMENT to Development instead");
+        }
+    }
+
+    /// <summary>
+    /// Finds a write-ahead log that this node does not use, where its settings or a default would have put one. Null if there is none.
+    /// </summary>
+    public static string? FindAbandonedLog(Config config, RaftSettings settings, NodeId node, RunMode mode)
+    {
+        string? inUse = JournalInventory.FindPlace(config, settings)?.Path;
+        bool isUsedByActors = config.GetString(LogStores.AkkaJournalKey, null) == RaftJournal.JournalPluginId;
+        if (mode == RunMode.Development || isUsedByActors || LogStores.IsInMemory(config))
+        {
+            return null;
+        }
+
+        // The defaults of Hosting and the extension, of DCF, and of the plugin. A developer's folder has those of other experiments too.
+        string[] defaults = mode == RunMode.Production ? [$"data/{node}/log", $"data/{node}/wal", "data/wal"] : [];
+        return defaults.Append(config.GetString(WalKey, "")).Where(Directory.Exists).Select(Path.GetFullPath)
+            .Where(folder => inUse is null || HostRecord.RealPath(folder) != HostRecord.RealPath(Path.GetFullPath(inUse)))
+            .FirstOrDefault(folder => Directory.EnumerateFiles(folder, "*.wal", new EnumerationOptions()).Any());
+    }
+
+    private static IEnumerable<(string Key, string Path)> ConfiguredPaths(Config config, RaftSettings settings)
+    {
+        if (JournalInventory.FindPlace(config, settings) is var (key, path))
+        {
+            yield return (key == WalKey ? $"{WalKey} (Raft:DataPath)" : key, path);
+        }
+
+        // Nothing outlives the process then, so only the backups matter.
+        if (!LogStores.IsInMemory(config))
+        {
+            string snapshots = LogStores.SnapshotsOf(config);
+            if (snapshots == RaftJournal.SnapshotStorePluginId)
+            {
+                yield return ($"{snapshots}.directory", config.GetString($"{snapshots}.directory", "data/snapshots"));
+            }
+            else if (snapshots == LogStores.AkkaLocalSnapshots)
+            {
+                yield return (SyncedLocalSnapshotStore.FolderKey, SyncedLocalSnapshotStore.FolderOf(config));
+            }
+
+            if (settings.StateDirectory.Length > 0)
+            {
+                yield return (CopyMarker.DirectoryKey, settings.StateDirectory);
+            }
+        }
+
+        if (settings.Backup is not null)
+        {
+            yield return ("raft-actors.backup.directory (Raft:BackupPath)", config.GetString("raft-actors.backup.directory"));
+        }
+    }
+}

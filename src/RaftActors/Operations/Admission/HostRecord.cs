@@ -1,0 +1,91 @@
+using System.Text;
+using Akka.Configuration;
+using RaftActors.Configuration;
+using RaftActors.Databases;
+using RaftActors.Disk;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Configuration.Files;
+using RaftActors.Internal.Members.Log.Databases;
+
+namespace RaftActors.Internal.Operations.Admission;
+
+/// <summary>
+/// A file on the host, outside of the node's volumes, which says that the log store has held data, and on which mount point. A data
+/// folder cannot say that of itself: a first start, an empty disk and a volume that is not mounted all show an empty folder.
+/// </summary>
+/// <param name="Place">The full path of the log store's folder or file.</param>
+/// <param name="FilePath">The record. Its path repeats that of the log store, below <c>raft-actors.host-directory</c>.</param>
+internal sealed record HostRecord(string Place, string FilePath)
+{
+    private const string Heading = "RaftActors host record 1";
+
+    public bool Exists => File.Exists(FilePath);
+
+    /// <summary>Null in development, for a relative path, and for a log store that is not in this node's own files.</summary>
+    public static HostRecord? Of(Config config, RaftSettings settings, RunMode mode)
+    {
+        if (mode == RunMode.Development || JournalInventory.FindPlace(config, settings) is not var (_, path)
+            || !Path.IsPathFullyQualified(path))
+        {
+            return null;
+        }
+
+        string place = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        string repeated = place.Replace(":", "", StringComparison.Ordinal).TrimStart(Path.DirectorySeparatorChar);
+        return new(place, Path.Combine(FolderOf(settings), $"{repeated}.txt"));
+    }
+
+    /// <summary>A full path without symbolic links.</summary>
+    public static string RealPath(string path)
+    {
+        if (Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(path)) is not { } parent)
+        {
+            return path;
+        }
+
+        DirectoryInfo entry = new(Path.Combine(RealPath(parent), Path.GetFileName(Path.TrimEndingDirectorySeparator(path))));
+        return entry.LinkTarget is null ? entry.FullName : RealPath(entry.ResolveLinkTarget(returnFinalTarget: true)!.FullName);
+    }
+
+    /// <summary>
+    /// Refuses to use the folder below a mount point while the volume is missing, whatever that folder holds: the node would be healed
+    /// into it, or run on the old data that was once copied from there.
+    /// </summary>
+    /// <exception cref="DatabaseUnusableException">The recorded mount point is none now, or the record cannot be read.</exception>
+    public void RequireVolume()
+    {
+        try
+        {
+            if (ReadMountPoint() is { } mountPoint && !Directory.GetLogicalDrives().Contains(mountPoint, StringComparer.Ordinal))
+            {
+                throw new DatabaseUnusableException(
+                    $"{Place} was on the volume at {mountPoint}, and nothing is mounted there now. Mount it, or an empty one in its "
+                    + $"place, and start the node again. If the node is meant to do without that volume, delete {FilePath}.");
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new DatabaseUnusableException($"{FilePath} tells where this node's data is, and cannot be read: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Writes the record, unless it is up to date. It blocks.</summary>
+    public void Write()
+    {
+        string real = RealPath(Place);
+        string mountPoint = Directory.GetLogicalDrives().Where(mount => Folders.Contains(mount, real)).MaxBy(mount => mount.Length) ?? "";
+        if (!Exists || (ReadMountPoint() ?? "") != mountPoint)
+        {
+            DurableFile.Write(FilePath, Encoding.UTF8.GetBytes($"{Heading}\n{mountPoint}\n"));
+        }
+    }
+
+    private static string FolderOf(RaftSettings settings)
+    {
+        string ofUser = Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify);
+        return Path.GetFullPath(settings.HostDirectory.Length > 0 ? settings.HostDirectory : Path.Combine(ofUser, "raftactors", "nodes"));
+    }
+
+    /// <summary>Null without a record, and for a place that is on no mount point, such as a share of Windows.</summary>
+    private string? ReadMountPoint() => Exists && File.ReadAllLines(FilePath) is [Heading, { Length: > 0 } mountPoint, ..] ? mountPoint : null;
+}
