@@ -18,6 +18,8 @@ public sealed partial class Dcf
 
     private string ConfiguredDataPath => _params.GetValueOrDefault(DcfParams.DataPath, _options.DataPath);
 
+    private IReadOnlyList<int> MajorityGroups => _params.TryGetValue(DcfParams.MajorityGroups, out string? groups) ? DcfParams.GroupsOf(groups) : _options.MajorityGroups;
+
     /// <summary>
     /// Sets a parameter by DCF's name (<c>dcf_set_param</c>): <c>ELECTION_TIMEOUT</c>, <c>RUN_MODE</c>, <c>DATA_PATH</c> and so on, in
     /// DCF's units. Before the start it takes precedence over <see cref="DcfOptions"/>. A running node accepts only parameters that may

@@ -20,7 +20,7 @@ public sealed class RaftPersistenceOptions
     /// </summary>
     public IReadOnlyList<string> Voters { get; set; } = [];
 
-    /// <summary>The name of the journal's stream. Applications that share voters need one each. Another name is another journal.</summary>
+    /// <summary>The name of the journal's stream. Applications that share voters need one each. It cannot be changed later.</summary>
     public string Stream { get; set; } = DefaultStream;
 
     /// <summary>How long a write or a read is retried, from 1 to 50 seconds; 20 by default. It should outlast several elections.</summary>

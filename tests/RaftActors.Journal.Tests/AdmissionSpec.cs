@@ -13,6 +13,7 @@ namespace RaftActors.Journal.Tests;
 public sealed class AdmissionSpec : IAsyncLifetime
 {
     private const string Orders = "name = orders";
+    private const string Machine = "state-machine = \"RaftActors.ChainedHashStateMachine, RaftActors\"";
 
     private readonly InProcessCluster _cluster = new(1);
 
@@ -126,7 +127,7 @@ public sealed class AdmissionSpec : IAsyncLifetime
         }
 
         // A test may not mount, so the record is that of a volume which was mounted on the data folder.
-        await File.WriteAllTextAsync(Record, $"RaftActors host record 1\n{_cluster.DataOf(1)}\n");
+        await File.WriteAllTextAsync(Record, $"RaftActors host record 1\n{_cluster.DataOf(1)}\n/data/log\nnode 1 at app@host1:4001\n");
         StreamStartException refusal = await Assert.ThrowsAsync<StreamStartException>(() => StartAsync());
 
         Assert.IsType<DatabaseUnusableException>(refusal.InnerException);
@@ -143,6 +144,17 @@ public sealed class AdmissionSpec : IAsyncLifetime
 
         Assert.Equal("RaftActors host record 1", lines[0]);
         Assert.Contains(lines[1], Directory.GetLogicalDrives());
+        Assert.Equal([Path.Combine(_cluster.DataOf(1), "log"), $"node 1 at app@{_cluster.Address(1)}"], lines[2..]);
+    }
+
+    [Fact]
+    public async Task Another_path_must_not_hide_the_data_at_the_former_one()
+    {
+        await FoundAsync();
+
+        RaftStream moved = await StartAsync($"raft-actors.journal.wal.directory = {TestHocon.Quote(_cluster.Folder.File("release2"))}");
+
+        await MustNotServeAsync(moved, $"{Path.Combine(_cluster.DataOf(1), "log")} holds a write-ahead log that it does not use");
     }
 
     [Fact]
@@ -207,7 +219,7 @@ public sealed class AdmissionSpec : IAsyncLifetime
     }
 
     private static string Streams(params string[] streams) =>
-        $"streams = [{string.Join(", ", streams.Select(s => $"{{ {s}, state-machine = \"RaftActors.ChainedHashStateMachine, RaftActors\" }}"))}]";
+        $"streams = [{string.Join(", ", streams.Select(stream => $"{{ {stream}, {Machine} }}"))}]";
 
     private static async Task MustNotServeAsync(RaftStream member, string reason)
     {

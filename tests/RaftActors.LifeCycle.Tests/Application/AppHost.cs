@@ -22,6 +22,7 @@ namespace RaftActors.LifeCycle.Tests.Application;
 internal static class AppHost
 {
     public const string SystemName = "shop";
+    public const string OrdersIdKey = "OrdersId";
     public const int ReturnsRetentionSeconds = 15;
 
     /// <param name="builder">From <see cref="NewBuilder"/>, with an action that gets the actor system before its streams start.</param>
@@ -118,7 +119,8 @@ internal static class AppHost
             _ = kind.IsSharded ? AddCluster(akka, raft, services)
                 : kind.HasJournal ? LogToHost(akka).WithRaft(raft).WithRaftLease().WithRaftPersistence()
                 : LogToHost(akka).WithRaft(raft).WithRaftLease();
-            akka.WithRaftStream<TMachine>(IAppClient.Orders).WithRaftClient<TCommand>(IAppClient.Orders);
+            akka.WithRaftStream<TMachine>(IAppClient.Orders, orders => orders.Id = builder.Configuration.GetValue<uint?>(OrdersIdKey))
+                .WithRaftClient<TCommand>(IAppClient.Orders);
             if (build.HasReturns)
             {
                 akka.WithRaftStream<TMachine>(

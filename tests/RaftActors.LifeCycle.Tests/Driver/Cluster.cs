@@ -88,6 +88,9 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>The <see cref="StartupCode"/> of the nodes that start from now on, or null.</summary>
     public Func<ServiceNode, RaftDataSource, Task>? AtStart { get; set; }
 
+    /// <summary>The ID that the nodes which start from now on give the declared stream; null for that of its name.</summary>
+    public uint? OrdersId { get; set; }
+
     /// <summary>What has happened for which the guarantees ask for the operator.</summary>
     public Incidents Incidents { get; } = new();
 
@@ -278,6 +281,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
             ["Hocon"] = $$"""
                 {{machine.Hocon}}
                 {{AkkaSettings.ThreadsKey}} = on
+                raft-actors { development = off, host-directory = {{TestHocon.Quote(_folder.File("hosts"))}} }
                 raft-actors.stream-defaults { snapshot-every-entries = {{every}}, snapshot-reserved-entries = 5 }
                 {{(plan.Setup.HasFlag(Setup.Brief) ? "raft-actors.stream-defaults.snapshot-block-bytes = 32KiB" : "")}}
                 raft-actors.journal.wal { segment-size = {{(plan.HasLargeSegments ? 1024 : 64)}}k, spare-segments = 1 }
@@ -289,7 +293,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         if (node is not null)
         {
             raft["Nodes"]![$"{node.Id}"] = node.Address;
-            (raft["NodeId"], raft["Join"], raft["WaitForAllFounders"]) = (node.Id, node.Joins, true);
+            (raft["NodeId"], raft["Join"]) = (node.Id, node.Joins);
             raft["HealEmptyDisks"] = plan.HealsEmptyDisks;
         }
 
@@ -311,7 +315,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         }
 
         string path = NewFile("json");
-        File.WriteAllText(path, new JsonObject { ["Raft"] = raft }.ToJsonString());
+        File.WriteAllText(path, new JsonObject { ["Raft"] = raft, [AppHost.OrdersIdKey] = OrdersId }.ToJsonString());
         return path;
     }
 

@@ -243,6 +243,7 @@ internal sealed class Life
             Procedure.RestoreMoment => _moments.RestoreAsync(pick),
             Procedure.SeedAtStart => new Seedings(_cluster, _nodes).RestartAllAsync(pick),
             Procedure.Downtime => new Downtime(_cluster, _nodes, _clients).PassAsync(kill: pick >= 60),
+            Procedure.FalseStart => new FalseStarts(_cluster, _nodes, _clients).RunAsync(pick),
             Procedure.LoseAnswers => LoseAnswersAsync(pick),
             Procedure.Add => _nodes.GrowToAsync(_cluster.Nodes.Count + 1),
             Procedure.Drain => _nodes.DrainAsync(pick),

@@ -71,4 +71,5 @@ internal enum Procedure
     SlowMigration,
     DeployOtherResults,
     FillKeys,
+    FalseStart,
 }

@@ -18,8 +18,13 @@ internal static class RandomPlans
     private static readonly uint[] PartsRemainders = [2, 12, 24];
     private static readonly uint[] OneCallRemainders = [8, 19, 30];
 
+    // Every so many seeds begin with a false start, if their service fits.
+    private const int FalseStartDivisor = 4;
+
     private static readonly Procedure[] Common =
-        [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart, Procedure.LoseAnswers])];
+    [
+        .. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart, Procedure.LoseAnswers, Procedure.FalseStart]),
+    ];
 
     // The operator's procedures come more often than the long scripts of mistakes and failures.
     private static readonly Procedure[] Procedures =
@@ -77,6 +82,11 @@ internal static class RandomPlans
         if (drawn.TrueForAll(step => step.Procedure <= Procedure.Storm) && Fits(Procedure.LoseAnswers, plan) && random.Next(3) > 0)
         {
             drawn.Insert(0, OnAllNodes(Procedure.LoseAnswers));
+        }
+
+        if (seed % FalseStartDivisor == 0 && Fits(Procedure.FalseStart, plan))
+        {
+            drawn.Insert(0, new Step(Procedure.FalseStart, (int)((uint)seed / FalseStartDivisor % 120), Disturbance.None));
         }
 
         plan = plan with { Steps = [.. drawn] };
@@ -193,7 +203,7 @@ internal static class RandomPlans
         Procedure.LoseStores or Procedure.CorrectSql => plan.IsOnDisk,
         Procedure.RepairJournal => plan.HasJournal,
         Procedure.MoveJournal => plan is { IsOnDisk: true, IsSharded: false },
-        Procedure.DamageLog => plan.Setup.HasFlag(Setup.Wal),
+        Procedure.DamageLog or Procedure.FalseStart => plan.Setup.HasFlag(Setup.Wal),
         Procedure.DeployMove or Procedure.DeployOtherResults => !plan.IsOnDisk,
         Procedure.BlockFinalization or Procedure.FailMigration or Procedure.SlowMigration => !plan.IsManual,
         Procedure.DeployBrokenBuild => !plan.Setup.HasFlag(Setup.Idle),

@@ -14,10 +14,14 @@ namespace RaftActors.Internal.Operations.Admission;
 /// folder cannot say that of itself: a first start, an empty disk and a volume that is not mounted all show an empty folder.
 /// </summary>
 /// <param name="Place">The full path of the log store's folder or file.</param>
-/// <param name="FilePath">The record. Its path repeats that of the log store, below <c>raft-actors.host-directory</c>.</param>
-internal sealed record HostRecord(string Place, string FilePath)
+/// <param name="Folder">The folder of all records on this host.</param>
+internal sealed record HostRecord(string Place, string Folder)
 {
     private const string Heading = "RaftActors host record 1";
+
+    /// <summary>The record's own path, which repeats that of the log store.</summary>
+    public string FilePath { get; } =
+        Path.Combine(Folder, $"{Place.Replace(":", "", StringComparison.Ordinal).TrimStart(Path.DirectorySeparatorChar)}.txt");
 
     public bool Exists => File.Exists(FilePath);
 
@@ -30,9 +34,7 @@ internal sealed record HostRecord(string Place, string FilePath)
             return null;
         }
 
-        string place = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
-        string repeated = place.Replace(":", "", StringComparison.Ordinal).TrimStart(Path.DirectorySeparatorChar);
-        return new(place, Path.Combine(FolderOf(settings), $"{repeated}.txt"));
+        return new(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), FolderOf(settings));
     }
 
     /// <summary>A full path without symbolic links.</summary>
@@ -69,23 +71,51 @@ internal sealed record HostRecord(string Place, string FilePath)
         }
     }
 
+    /// <summary>The log stores that this host has records of for a node, which may have had another path before. It blocks.</summary>
+    /// <param name="node">The node's ID and address.</param>
+    public IEnumerable<string> PlacesOf(string node)
+    {
+        IEnumerable<string> files = Directory.Exists(Folder)
+            ? Directory.EnumerateFiles(Folder, "*.txt", new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = 0 })
+            : [];
+        return files.Select(ReadIfPossible).Where(lines => lines is [Heading, _, _, var owner, ..] && owner == node)
+            .Select(lines => lines[2]);
+    }
+
     /// <summary>Writes the record, unless it is up to date. It blocks.</summary>
-    public void Write()
+    /// <param name="node">The node's ID and address.</param>
+    public void Write(string node)
     {
         string real = RealPath(Place);
         string mountPoint = Directory.GetLogicalDrives().Where(mount => Folders.Contains(mount, real)).MaxBy(mount => mount.Length) ?? "";
-        if (!Exists || (ReadMountPoint() ?? "") != mountPoint)
+        string text = $"{Heading}\n{mountPoint}\n{Place}\n{node}\n";
+        if (!Exists || File.ReadAllText(FilePath) != text)
         {
-            DurableFile.Write(FilePath, Encoding.UTF8.GetBytes($"{Heading}\n{mountPoint}\n"));
+            DurableFile.Write(FilePath, Encoding.UTF8.GetBytes(text));
+        }
+    }
+
+    /// <summary>The record of another node may be deleted meanwhile, or belong to another user.</summary>
+    private static string[] ReadIfPossible(string file)
+    {
+        try
+        {
+            return File.ReadAllLines(file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return [];
         }
     }
 
     private static string FolderOf(RaftSettings settings)
     {
-        string ofUser = Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify);
+        string ofUser =
+            Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify);
         return Path.GetFullPath(settings.HostDirectory.Length > 0 ? settings.HostDirectory : Path.Combine(ofUser, "raftactors", "nodes"));
     }
 
     /// <summary>Null without a record, and for a place that is on no mount point, such as a share of Windows.</summary>
-    private string? ReadMountPoint() => Exists && File.ReadAllLines(FilePath) is [Heading, { Length: > 0 } mountPoint, ..] ? mountPoint : null;
+    private string? ReadMountPoint() =>
+        Exists && File.ReadAllLines(FilePath) is [Heading, { Length: > 0 } mountPoint, ..] ? mountPoint : null;
 }

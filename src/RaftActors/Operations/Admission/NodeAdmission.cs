@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Databases;
@@ -16,7 +18,7 @@ namespace RaftActors.Internal.Operations.Admission;
 /// <summary>
 /// Decides from all that this node can see whether it may start on its log store, and whether an empty member may found its stream.
 /// Finding nothing in the log store does not prove that there is nothing. The members' answers to each other are the other half of the
-/// decision, which <c>FoundingSurvey</c> takes. See docs/internals/protocol.md, "Founding". Thread-safe.
+/// decision, which <c>FoundingSurvey</c> takes. See docs/reference/membership.md. Thread-safe.
 /// </summary>
 /// <remarks>
 /// A veto only prevents founding. The member still joins a stream that another node holds, which is how an empty disk is healed. The
@@ -35,20 +37,15 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
     private volatile Surroundings? _surroundings;
     private int _isRecorded;
 
+    /// <summary>The streams of which the log store may have data, with the likeliest first.</summary>
+    private IEnumerable<StreamId> KnownStreams => _started.Keys.Order().Concat(stored.Streams.Order());
+
     /// <summary>Called before a member's log store is opened or restored.</summary>
     /// <exception cref="RaftConfigurationException">A path would change with the working directory.</exception>
     /// <exception cref="DatabaseUnusableException">The volume that holds the data is not mounted.</exception>
     public void CheckStart(StreamDefinition member)
     {
-        if (_surroundings is null)
-        {
-            Akka.Configuration.Config config = node.ActorSystem.Settings.Config;
-            RunMode mode = RunModes.Of(node.ActorSystem, node.Settings);
-            DataPaths.Check(config, node.Settings, mode);
-            _surroundings = new(
-                HostRecord.Of(config, node.Settings, mode), DataPaths.FindAbandonedLog(config, node.Settings, member.NodeId, mode));
-        }
-
+        _surroundings ??= Survey(member.NodeId);
         if (member.IsDeclared)
         {
             _started[member.Id] = true;
@@ -62,7 +59,8 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
     public Func<Task<FoundingVeto?>>? SearchFor(StreamDefinition member)
     {
         BackupEvidence? backups = node.Settings.Backup is { } backup ? new(backup.Folder) : null;
-        bool hasSigns = backups is not null || stored.Streams.Any() || _surroundings is { AbandonedLog: not null } or { Record.Exists: true };
+        bool hasSigns = backups is not null || stored.Streams.Any()
+            || _surroundings is { AbandonedLog: not null } or { Record.Exists: true };
         return hasSigns && !node.IsCopy && member is { IsDeclared: true, Join: false }
             ? () => Task.Run(() => FindVetoAsync(member, backups))
             : null;
@@ -71,9 +69,9 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
     /// <summary>A member has stored a history, which the node must not forget. Writes the host's record in the background, once.</summary>
     public void OnHasData()
     {
-        if (_surroundings?.Record is { } record && !node.IsCopy && Interlocked.Exchange(ref _isRecorded, 1) == 0)
+        if (_surroundings is { Record: { } record, Name: var name } && !node.IsCopy && Interlocked.Exchange(ref _isRecorded, 1) == 0)
         {
-            _ = OwnThread.Run(() => Attempt(record, record.Write));
+            _ = OwnThread.Run(() => Attempt(record, () => record.Write(name)));
         }
     }
 
@@ -88,7 +86,19 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
         }
     }
 
-    private IEnumerable<StreamId> KnownStreams => _started.Keys.Order().Concat(stored.Streams.Order());
+    private Surroundings Survey(NodeId self)
+    {
+        Config config = node.ActorSystem.Settings.Config;
+        RunMode mode = RunModes.Of(node.ActorSystem, node.Settings);
+        DataPaths.Check(config, node.Settings, mode);
+        HostRecord? record = HostRecord.Of(config, node.Settings, mode);
+
+        // Without a port, several nodes on one host may have the same ID and address.
+        Address address = node.ActorSystem.Provider.DefaultAddress;
+        string name = $"node {self} at {address.System}@{address.Host}:{address.Port}";
+        IEnumerable<string> former = record is not null && address.Port is not null ? record.PlacesOf(name) : [];
+        return new(name, record, DataPaths.FindAbandonedLog(config, node.Settings, self, mode, former));
+    }
 
     private async Task<FoundingVeto?> FindVetoAsync(StreamDefinition member, BackupEvidence? backups)
     {
@@ -186,7 +196,8 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
     }
 
     /// <summary>What the node has found outside of its log store.</summary>
+    /// <param name="Name">What the host's records call this node.</param>
     /// <param name="Record">Where the host notes that the log store has held data; null if it does not.</param>
     /// <param name="AbandonedLog">A write-ahead log that the node may have used before; null if there is none.</param>
-    private sealed record Surroundings(HostRecord? Record, string? AbandonedLog);
+    private sealed record Surroundings(string Name, HostRecord? Record, string? AbandonedLog);
 }

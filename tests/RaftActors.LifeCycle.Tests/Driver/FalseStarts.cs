@@ -1,0 +1,91 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Virtual;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>
+/// Nodes start in a way in which they do not find the service's data, although it exists. None may serve an empty state, and the service
+/// is whole again when the mistake has been undone.
+/// </summary>
+internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients clients)
+{
+    public async Task RunAsync(int pick)
+    {
+        const double Seconds = 30;
+        await nodes.GrowAndSettleAsync(1);
+        await clients.PauseAsync();
+        cluster.Past.OnFault(Seconds);
+        string[] folders = [.. cluster.Nodes.Select(node => node.Disk.Drive!.Folder)];
+        await StopAllAsync();
+        await ((pick % 3) switch
+        {
+            0 => StartWithoutVolumesAsync(folders),
+            1 => StartRenamedAsync(),
+            _ => StartNewNodesAsync(),
+        });
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StartAsync()));
+        await nodes.GrowAndSettleAsync(1);
+    }
+
+    /// <summary>Each node finds an empty folder at the path that its last process has used.</summary>
+    private async Task StartWithoutVolumesAsync(string[] folders)
+    {
+        cluster.Trace.Note("  the nodes start without their volumes");
+        MemoryDisk[] disks = [.. cluster.Nodes.Select(node => node.Disk)];
+        foreach ((ServiceNode node, string folder) in cluster.Nodes.Zip(folders))
+        {
+            TemporaryFolder.Delete(folder);
+            node.Disk = new MemoryDisk { Drive = new Drive(folder) };
+        }
+
+        await ExpectNoServiceAsync([.. cluster.Nodes], "no empty stream is founded");
+        foreach ((ServiceNode node, MemoryDisk disk) in cluster.Nodes.Zip(disks))
+        {
+            node.Disk = disk;
+        }
+    }
+
+    /// <summary>A stream's ID follows from its name, so another ID is what a new name does.</summary>
+    private async Task StartRenamedAsync()
+    {
+        cluster.Trace.Note("  the declared stream has another ID");
+        cluster.OrdersId = 7;
+        await ExpectNoServiceAsync([.. cluster.Nodes], "does not declare");
+        cluster.OrdersId = null;
+    }
+
+    /// <summary>A majority of the listed nodes is new, and all that have the data are down.</summary>
+    private async Task StartNewNodesAsync()
+    {
+        cluster.Trace.Note("  new nodes start while the others are down");
+        ServiceNode[] added = [.. cluster.Nodes.Append(cluster.Nodes[0]).ToArray().Select(node => cluster.NewNode(cluster.NextId, node.Build))];
+        cluster.Nodes.AddRange(added);
+        await ExpectNoServiceAsync(added, reason: "");
+        cluster.Nodes.RemoveAll(added.Contains);
+    }
+
+    /// <summary>Starts these nodes, checks them, and stops them again.</summary>
+    private async Task ExpectNoServiceAsync(ServiceNode[] started, string reason)
+    {
+        await Task.WhenAll(started.Select(node => node.StartAsync()));
+        await EventLoop.DelayAsync(8);
+        foreach (ServiceNode node in started)
+        {
+            StreamStatus orders = (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders);
+            ThrowUnless(orders.Term == Term.Zero, "an empty stream is founded beside its data", () => $"on {node}");
+            HealthReportEntry ready = (await node.Get<HealthCheckService>().CheckHealthAsync()).Entries["raft-ready"];
+            ThrowUnless(
+                ready.Status == HealthStatus.Unhealthy && ready.Description!.Contains(reason, StringComparison.Ordinal),
+                "a node without its data does not say so",
+                () => $"{node} is {ready.Status}: {ready.Description}");
+        }
+
+        await StopAllAsync();
+    }
+
+    private Task StopAllAsync() => Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync(kill: false)));
+}
