@@ -30,7 +30,7 @@ internal static class BareHost
                 _ => services,
             };
             services.AddAkka("bare", akka => akka
-                .WithRaft(raft => (raft.NodeId, raft.Nodes["1"]) = (1, address))
+                .WithRaft(raft => (raft.NodeId, raft.Nodes["1"], raft.DataPath) = (1, address, Path.GetFullPath("data")))
                 .WithRaftStream<Pages>("pages"));
         }).Build();
         await host.StartAsync();

@@ -96,10 +96,7 @@ public sealed class HostLogSpec(ITestOutputHelper output)
     public async Task Starting_nodes_creating_streams_and_stopping_must_log_no_warning()
     {
         await using HostCluster cluster = new(
-            3, host => host.Services.AddRaftCatalog<Account, Deposit>("accounts"), akka => akka.WithRaftStream<Counter>("counter"))
-        {
-            Settings = "raft-actors.stream-defaults.wait-for-all-founders = on",
-        };
+            3, host => host.Services.AddRaftCatalog<Account, Deposit>("accounts"), akka => akka.WithRaftStream<Counter>("counter"));
         foreach (int node in cluster.Founders)
         {
             await cluster.StartAsync(node);
@@ -141,7 +138,7 @@ public sealed class HostLogSpec(ITestOutputHelper output)
     private async Task<string[]> RunAsync(params string[] arguments)
     {
         using WebProcesses server = new(output);
-        string[] node = [$"--urls={server.UrlOf(1)}", "--Raft:NodeId=1", .. server.NodeList([1])];
+        string[] node = [$"--urls={server.UrlOf(1)}", .. server.RaftArguments(1, [1])];
         TestProcess process = server.Start(1, TestProgram.Dotnet("WebCounter.dll", [.. node, .. arguments]).In(server.FolderOf(1)));
         await server.GetAsync(1, "/health/ready");
         return (await process.TerminateAsync()).MustBe(0).Lines;

@@ -15,7 +15,7 @@ public sealed class AdmissionSpec : IAsyncLifetime
     private const string Orders = "name = orders";
     private const string Machine = "state-machine = \"RaftActors.ChainedHashStateMachine, RaftActors\"";
 
-    private readonly InProcessCluster _cluster = new(1);
+    private readonly InProcessCluster _cluster = new(1) { Journal = InProcessCluster.ProductDefaults };
 
     private string Record => Assert.Single(Directory.GetFiles(_cluster.Folder.File("host1"), "*.txt", SearchOption.AllDirectories));
 

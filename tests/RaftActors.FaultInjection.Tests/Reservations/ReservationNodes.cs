@@ -84,6 +84,7 @@ internal sealed class ReservationNodes : IAsyncDisposable
     {
         string hocon = $$"""
             akka.remote.dot-netty.tcp { port = {{_raftPorts[node].Own}}, public-port = {{_raftPorts[node].Public}} }
+            raft-actors.development = on
             raft-actors.stream-defaults { snapshot-every-entries = 25, snapshot-reserved-entries = {{(node == Compacting ? 2 : 10_000)}} }
             """;
         string[] arguments =

@@ -166,7 +166,7 @@ public sealed class HealthTableSpec
     [Trait("Tier", "Full")]
     public async Task Member_without_a_leader_its_journal_or_the_right_state_must_stay_live()
     {
-        await using VirtualHosts cluster = Cluster(3, "raft-actors.stream-defaults.state-check-interval = 200ms");
+        await using VirtualHosts cluster = Cluster(3, "raft-actors.stream-defaults { state-check-interval = 200ms, heal-empty-disks = off }");
         Assert.Equal(DoesNotServe, await (await SupervisedNode.StartAsync(cluster, 1)).ProbesAtAsync(StreamHealth.NoLeader));
         await Task.WhenAll(cluster.StartAsync(2), cluster.StartAsync(3));
         await new SupervisedNode(cluster, 1).AddAsync(100);

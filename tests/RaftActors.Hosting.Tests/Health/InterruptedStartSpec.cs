@@ -21,6 +21,7 @@ public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_nodes.PortOf(1)}} }
             {{SnapshotAtOnce}}
             raft-actors {
+              development = on
               node-id = 1
               nodes { 1 = "{{_nodes.AddressOf(1)}}" }
               journal { plugin = raft-actors.journal.wal, snapshot-plugin = raft-actors.snapshot-store.file }
@@ -58,7 +59,7 @@ public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
 
     private TestProgram Application(params string[] options) => TestProgram.Dotnet(
         "RaftActors.Hosting.Tests.dll",
-        [nameof(StalledApplication), "--urls=http://127.0.0.1:0", "--Raft:NodeId=1", $"--Raft:Nodes:1={_nodes.AddressOf(1)}", .. options])
+        [nameof(StalledApplication), "--urls=http://127.0.0.1:0", .. _nodes.RaftArguments(1, [1]), .. options])
         .In(_nodes.Folder.Path);
 
     private async Task MustExitAsync(TestProgram program)

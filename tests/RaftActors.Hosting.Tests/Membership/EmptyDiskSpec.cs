@@ -13,7 +13,7 @@ using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Membership;
 
-/// <summary>Nodes with <c>Raft:HealEmptyDisks</c> restart on empty disks.</summary>
+/// <summary>Nodes restart on empty disks.</summary>
 [Collection(VirtualTime.Name)]
 public sealed class EmptyDiskSpec
 {

@@ -138,7 +138,7 @@ public sealed class HaltedStreamSpec : IAsyncLifetime
         {
             Timeouts = HostCluster.ProductDefaults,
             Settings = "raft-actors.stream-defaults { stop-on-exception = on, snapshot-every-entries = 5, snapshot-reserved-entries = 0, "
-                + $"max-unapplied-entries = {MaxUnapplied} }}",
+                + $"max-unapplied-entries = {MaxUnapplied}, heal-empty-disks = off }}",
         };
         await _hosts.StartAllAsync();
         await _hosts.StartAsync(4, join: true);

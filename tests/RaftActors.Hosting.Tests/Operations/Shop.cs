@@ -52,7 +52,9 @@ internal sealed class Shop : IAsyncDisposable
         await _nodes[node].KillAsync();
     }
 
-    public void Wipe(int node) => Directory.Delete(Path.Combine(_authority.Folder.File($"node{node}"), "data"), recursive: true);
+    public void Wipe(int node) => Directory.Delete(DataOf(node), recursive: true);
+
+    public string DataOf(int node) => Path.Combine(_authority.Folder.File($"node{node}"), "data");
 
     public async Task<TestProcess> StartClientAsync(string network, int number, params string[] members) => Start(
         await HostAsync(network, number),
@@ -118,7 +120,7 @@ internal sealed class Shop : IAsyncDisposable
     /// <summary>Writes the node's appsettings.json, and returns its folder.</summary>
     private string Configure(int node, bool join = false) => Configure($"node{node}", new
     {
-        Raft = new { NodeId = node, Nodes = Nodes(), DataPath = "data", Join = join, WaitForAllFounders = true, Tls = Tls($"node{node}") },
+        Raft = new { NodeId = node, Nodes = Nodes(), DataPath = DataOf(node), Join = join, Tls = Tls($"node{node}") },
     });
 
     private string Configure(string name, object settings)

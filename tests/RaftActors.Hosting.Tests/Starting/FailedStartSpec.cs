@@ -31,7 +31,7 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
     }
 
     [Theory]
-    [InlineData("cannot be created: a part of its path is a file", "--Raft:DataPath=file/data")]
+    [InlineData("cannot be created: a part of its path is a file", "--Raft:DataPath=file/data", "--environment=Development")]
     [InlineData("it holds no certificate", "--Raft:Tls:Certificate=file", "--Raft:Tls:Authority=file")]
     [InlineData("must be a duration", "--Raft:Hocon=raft-actors.stream-defaults.election-timeout-min = x")]
     [InlineData("replay-filter.mode is [x]", "--Raft:Hocon=raft-actors.journal.wal.replay-filter.mode = x")]

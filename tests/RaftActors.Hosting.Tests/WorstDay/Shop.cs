@@ -25,7 +25,6 @@ internal sealed partial class Shop : IAsyncDisposable
         {
             host.Configuration["Raft:BackupPath"] = Folder;
             host.Configuration["Raft:RestoreUntil"] = RestoreUntil;
-            host.Configuration["Raft:WaitForAllFounders"] = "true";
             host.Services.AddRaftDatabase(Name).AddHealthChecks();
             host.Services.AddRaftCatalog<Account, Deposit>("accounts");
         },

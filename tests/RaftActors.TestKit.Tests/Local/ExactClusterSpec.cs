@@ -13,7 +13,11 @@ public sealed class ExactClusterSpec
     [InlineData(2)]
     public void New_cluster_must_be_exact_from_its_first_command_and_across_restarts(int running)
     {
-        using LocalCluster cluster = new(3, () => new Hall());
+        using LocalCluster cluster = new(new LocalClusterOptions
+        {
+            TypedStateMachine = _ => new Hall(),
+            Settings = running == 2 ? "wait-for-all-founders = off" : null,
+        });
         if (running == 2)
         {
             cluster.Crash(new NodeId(3));

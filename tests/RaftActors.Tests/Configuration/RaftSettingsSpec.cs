@@ -18,7 +18,8 @@ public sealed class RaftSettingsSpec
         Assert.Empty(settings.Nodes);
         Assert.Empty(settings.Streams);
         Assert.False(settings.PublishCommits);
-        Assert.Equal(string.Empty, settings.JournalPlugin);
+        Assert.Equal(("raft-actors.journal.wal", "raft-actors.snapshot-store.file"), (settings.JournalPlugin, settings.SnapshotPlugin));
+        Assert.Equal((true, true), (stream.WaitForAllFounders, stream.HealEmptyDisks));
         Assert.False(settings.AllowRepairingReplayFilter);
         Assert.Equal(TimeSpan.FromSeconds(1), stream.ElectionTimeoutMin);
         Assert.Equal(TimeSpan.FromSeconds(2), stream.ElectionTimeoutMax);

@@ -54,6 +54,9 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
     /// <summary>HOCON for every node. It overrides <see cref="Timeouts"/>.</summary>
     public string Settings { get; init; } = "";
 
+    /// <summary>The journal of a system of <see cref="StartSystem"/> whose settings name none.</summary>
+    public string Journal { get; init; } = "akka.persistence.journal.plugin = akka.persistence.journal.inmem";
+
     /// <summary>A folder with existing data, in a subfolder for each node; null for <see cref="Folder"/>.</summary>
     public string? Data { get; init; }
 
@@ -99,7 +102,7 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "{{HostName}}", port = {{Port(node)}} }
             akka.remote.retry-gate-closed-for = 200ms
-            """).WithFallback(Settings).WithFallback(Timeouts);
+            """).WithFallback(Settings).WithFallback(Timeouts).WithFallback(Journal);
         ActorSystem system = setup is null ? ActorSystem.Create(Name, whole) : ActorSystem.Create(Name, setup(whole));
         Watch(node, system);
         Add(node, () => system, system.Terminate);

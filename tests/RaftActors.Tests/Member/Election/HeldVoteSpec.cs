@@ -14,7 +14,7 @@ public sealed class HeldVoteSpec
         {
             Seed = 1,
             StateMachine = _ => new Nothing(),
-            Settings = ConfigurationFactory.ParseString("election-timeout-min = 25s, election-timeout-max = 30s"),
+            Settings = ConfigurationFactory.ParseString("election-timeout-min = 25s, election-timeout-max = 30s, wait-for-all-founders = off"),
         });
         cluster.Crash(late);
         cluster.Advance(TimeSpan.FromSeconds(1));

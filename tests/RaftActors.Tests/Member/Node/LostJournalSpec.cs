@@ -9,7 +9,7 @@ public sealed class LostJournalSpec
     [Fact]
     public void Node_that_lost_its_journal_must_take_no_part_until_it_is_removed_and_added_again()
     {
-        using VirtualCluster cluster = new("catch-up-timeout = 10s");
+        using VirtualCluster cluster = new("catch-up-timeout = 10s, heal-empty-disks = off");
         VirtualNode leader = cluster.Leader();
         leader.Write("one");
         cluster.Converged();
