@@ -123,6 +123,7 @@ public sealed partial class TutorialSpec
     public async Task Cluster_of_the_readme_must_start_with_one_command_and_count_on_after_a_restart()
     {
         const string Script = """
+            export DOTNET_ENVIRONMENT=Development
             run() { dotnet Counters.dll > node$1.log & pid=$!; timeout 60 grep -m $2 counted <(tail -F --pid=$pid node$1.log) > $1; }
             run a 9; kill $pid; wait
             run b 1; kill $pid; wait
