@@ -11,6 +11,8 @@ namespace RaftActors.Hosting.Tests;
 /// <param name="application">Its project in <c>ReleasedData</c>.</param>
 public abstract class ReleasedApplicationSpec(string commit, string application, ITestOutputHelper output) : IDisposable
 {
+    protected static readonly int[] All = [1, 2, 3];
+
     private readonly ReleasedFolders _released = new($"{commit}-{application.ToLowerInvariant()}.tar.gz");
 
     private protected WebProcesses Nodes { get; } = new(output);
@@ -46,10 +48,12 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
 
     protected Task OpenDataAsync(params string[] options)
     {
-        int[] nodes = [1, 2, 3];
-        Array.ForEach(nodes, node => Directory.Move(Released($"data/{node}"), Nodes.DataOf(node)));
-        return StartAndCheckAsync(nodes, options);
+        TakeData();
+        return StartAndCheckAsync(All, options);
     }
+
+    /// <summary>Gives each node the data folder that the release has left.</summary>
+    protected void TakeData() => Array.ForEach(All, node => Directory.Move(Released($"data/{node}"), Nodes.DataOf(node)));
 
     /// <summary>Restores the backup as a cluster of node 1.</summary>
     protected async Task RestoreAsync(params string[] options)
@@ -73,9 +77,13 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
     {
         foreach ((string path, JsonNode? answer) in Expected[section]!.AsObject())
         {
-            Assert.Equal(answer!.ToJsonString(), AsRecorded((await Nodes.GetAsync(node, $"/{path}")).As<JsonNode>()).ToJsonString());
+            Assert.Equal(answer!.ToJsonString(), AsRecorded(await AskAsync(node, path, answer)).ToJsonString());
         }
     }
+
+    /// <summary>Gets the node's answer for one key of <c>expected.json</c>.</summary>
+    protected virtual async Task<JsonNode> AskAsync(int node, string path, JsonNode expected) =>
+        (await Nodes.GetAsync(node, $"/{path}")).As<JsonNode>();
 
     /// <summary>An answer in the form that <c>expected.json</c> has.</summary>
     protected virtual JsonNode AsRecorded(JsonNode answer) => answer;

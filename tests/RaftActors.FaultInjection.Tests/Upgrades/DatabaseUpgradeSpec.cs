@@ -6,10 +6,11 @@ using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
-/// <summary>One application with a context on <c>UseRaft</c>, built against the latest release and against today's libraries.</summary>
+/// <summary>One application with a context on <c>UseRaft</c>, built against an earlier release and against today's libraries.</summary>
 public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
 {
     private const string Project = "tests/Shared/MixedDatabase";
+    private const string Large = "large";
 
     private static readonly int[] All = [1, 2, 3];
     private static readonly string[] Kinds = ["save", "update", "transaction"];
@@ -20,10 +21,43 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
     private readonly ConcurrentBag<string> _acknowledged = [];
     private readonly ConcurrentBag<string> _unknown = [];
 
+    // The secret of the nodes and the tool. Null with 0.6.0, which has no such setting.
+    private string? _secret;
+
     [Fact]
-    public async Task Each_write_must_count_once_through_an_upgrade_its_rollback_and_a_second_upgrade_that_is_finalized()
+    public async Task Each_write_must_count_once_through_an_upgrade_from_the_latest_release_its_rollback_and_a_second_upgrade()
     {
-        string earlier = await EarlierVersion.Latest.BuildTodaysAsync(Project);
+        _secret = "the-secret-of-a-test-which-protects-nothing";
+
+        await RollAsync(EarlierVersion.Latest, hasLargeWrites: true);
+
+        await WriteDuringAsync(ToolAsync("", "finalize"), All);
+        await AssertStatesAsync();
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task An_upgrade_from_0_6_0_must_do_so_too_and_allow_large_writes_only_when_it_is_finalized()
+    {
+        await RollAsync(EarlierVersion.Release060, hasLargeWrites: false);
+
+        await UntilVersionAsync(1);
+        WebReply? tooLarge = await _nodes.TrySendAsync(1, HttpMethod.Post, $"/{Large}");
+        Assert.Contains("urn:raftactors:too-large", tooLarge?.Body, StringComparison.Ordinal);
+        await WriteDuringAsync(ToolAsync("", "finalize"), All);
+        await UntilVersionAsync(2);
+        await WriteDuringAsync(Task.CompletedTask, All);
+        await WriteLargeAsync(1);
+        await AssertStatesAsync();
+    }
+
+    public void Dispose() => _nodes.Dispose();
+
+    /// <summary>Upgrades the nodes one at a time and under writes, rolls them back, and upgrades them again.</summary>
+    /// <param name="hasLargeWrites">Whether the release can send and apply a save that exceeds one log entry.</param>
+    private async Task RollAsync(EarlierVersion release, bool hasLargeWrites)
+    {
+        string earlier = await release.BuildTodaysAsync(Project);
         string today = Path.Combine(EarlierVersion.OutputOf($"../{Project}"), "MixedDatabase.dll");
         await Task.WhenAll(All.Select(node => StartAsync(node, earlier)));
         await WriteDuringAsync(Task.CompletedTask, All);
@@ -37,27 +71,24 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
                 // The only node of its release leads: first the one that has changed, and then the one that has yet to.
                 int leader = node == 1 ? 1 : 3;
                 await WriteDuringAsync(node == 3 ? Task.CompletedTask : TransferAsync(leader), All);
+
+                // Node 2 runs the other release than that leader, so each release sends its parts to the other once.
+                if (hasLargeWrites && program == earlier && node != 3)
+                {
+                    await WriteLargeAsync(2);
+                }
+
                 await AssertStatesAsync();
             }
         }
-
-        await UntilVersionAsync(1);
-        WebReply? tooLarge = await _nodes.TrySendAsync(1, HttpMethod.Post, "/large");
-        Assert.Contains("urn:raftactors:too-large", tooLarge?.Body, StringComparison.Ordinal);
-        await WriteDuringAsync(ToolAsync("", "finalize"), All);
-        await UntilVersionAsync(2);
-        await WriteDuringAsync(Task.CompletedTask, All);
-        await AssertStatesAsync();
-        await Poll.UntilAsync(() => TryWriteAsync(1, "large"), what: "a save that exceeds one entry is acknowledged");
     }
-
-    public void Dispose() => _nodes.Dispose();
 
     private Task StartAsync(int node, string program)
     {
         // The members compare their states in every phase.
         const string Hocon = "--Raft:Hocon=raft-actors.stream-defaults.state-check-interval = 2s";
-        _nodes.Start(node, _nodes.Application(node, program, [.. _nodes.RaftArguments(node, All), "--Raft:Finalize=Manual", Hocon]));
+        string[] arguments = [.. _nodes.RaftArguments(node, All), "--Raft:Finalize=Manual", Hocon];
+        _nodes.Start(node, WithSecret(_nodes.Application(node, program, arguments)));
         return _nodes.GetAsync(node, "/health/ready");
     }
 
@@ -75,9 +106,14 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
     private Task ToolAsync(string expected, params string[] command)
     {
         string tool = Path.Combine(EarlierVersion.OutputOf("RaftActors.Node"), "RaftActors.Node.dll");
-        TestProgram program = TestProgram.Dotnet(tool, [.. command, "--node", _nodes.AddressOf(1)]);
+        TestProgram program = WithSecret(TestProgram.Dotnet(tool, [.. command, "--node", _nodes.AddressOf(1)]));
         return Poll.UntilAsync(() => program.RunAsync(), result => result.Is(0, expected), what: $"{command[0]} {expected}");
     }
+
+    private TestProgram WithSecret(TestProgram program) => program.With("Raft__Secret", _secret);
+
+    private Task WriteLargeAsync(int node) =>
+        Poll.UntilAsync(() => TryWriteAsync(node, Large), what: $"node {node} acknowledges a save that exceeds one entry");
 
     /// <summary>Makes each kind of write through each node, until one that began after the step has been acknowledged.</summary>
     private Task WriteDuringAsync(Task step, IEnumerable<int> nodes)
@@ -124,7 +160,7 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
         {
             Assert.Equal(notes.Body, (await _nodes.GetAsync(node, "/notes")).Body);
             Assert.Equal(transactions, await _nodes.TotalAsync(node, "/transaction"));
-            foreach (string kind in Kinds)
+            foreach (string kind in Kinds.Append(Large))
             {
                 int acknowledged = _acknowledged.Count(kind.Equals);
                 Assert.InRange(await _nodes.TotalAsync(node, $"/{kind}"), acknowledged, acknowledged + _unknown.Count(kind.Equals));

@@ -36,8 +36,10 @@ internal sealed class EarlierVersion(string commit)
 
     public static EarlierVersion Release050 { get; } = new("ed5a6fa04f0121abad272b7e5c5a19093001bc39");
 
-    /// <summary>0.6.0, which most users upgrade from. A release changes this line.</summary>
-    public static EarlierVersion Latest { get; } = new("1b85474e556ab5bf21d6c236c19de1666a22164f");
+    public static EarlierVersion Release060 { get; } = new("1b85474e556ab5bf21d6c236c19de1666a22164f");
+
+    /// <summary>0.7.0, which most users upgrade from. A release changes this line.</summary>
+    public static EarlierVersion Latest { get; } = new("e00540db021ee6b04b2ba62bf6921b0b466f7656");
 
     public string Commit => commit;
 

@@ -21,6 +21,11 @@ public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
 
     [Fact]
     [Trait("Tier", "Extended")]
+    public Task No_command_must_be_applied_twice_or_fail_beside_0_6_0() =>
+        KillLeadersAsync(EarlierVersion.Release060, mayEarlierFail: false);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
     public Task No_command_must_be_applied_twice_or_fail_beside_0_5_0() =>
         KillLeadersAsync(EarlierVersion.Release050, mayEarlierFail: false);
 

@@ -10,6 +10,9 @@ public sealed class MixedHealingSpec(ITestOutputHelper output)
     public Task Node_of_the_latest_release_must_be_healed_and_vote_again() => HealAsync(EarlierVersion.Latest);
 
     [Fact]
+    public Task Node_of_0_6_0_must_be_healed_too() => HealAsync(EarlierVersion.Release060);
+
+    [Fact]
     public Task Node_of_0_5_0_must_be_healed_although_it_knows_no_healing() => HealAsync(EarlierVersion.Release050);
 
     private async Task HealAsync(EarlierVersion release)

@@ -71,6 +71,10 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
+    public Task Nodes_of_0_6_0_and_today_must_get_their_state_from_each_other_too() => ExchangeStateAsync(EarlierVersion.Release060);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
     public Task Nodes_of_0_5_0_and_today_must_get_their_state_from_each_other_too() => ExchangeStateAsync(EarlierVersion.Release050);
 
     [Fact]

@@ -9,6 +9,7 @@ namespace RaftActors.FaultInjection.Tests.Wallets;
 public sealed class WalletFaultsSpec(ITestOutputHelper output)
 {
     private const string Founding = "forming a new cluster";
+    private const string ProjectUntil060 = "examples/PersistenceTutorial/Wallets";
 
     [Fact]
     public async Task A_restarted_node_must_not_wait_for_the_leases_of_its_predecessor_or_for_the_resolver()
@@ -117,16 +118,21 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public Task The_tutorial_of_the_latest_release_must_roll_to_this_one_and_back_in_one_cluster() => RollAsync(EarlierVersion.Latest);
+    public Task The_tutorial_of_the_latest_release_must_roll_to_this_one_and_back_in_one_cluster() =>
+        RollAsync(EarlierVersion.Latest, Project);
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public Task The_tutorial_of_0_5_0_with_its_seed_nodes_must_do_so_too() => RollAsync(EarlierVersion.Release050);
+    public Task The_tutorial_of_0_6_0_must_do_so_too() => RollAsync(EarlierVersion.Release060, ProjectUntil060);
 
-    private async Task RollAsync(EarlierVersion release)
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task The_tutorial_of_0_5_0_with_its_seed_nodes_must_do_so_too() => RollAsync(EarlierVersion.Release050, ProjectUntil060);
+
+    private async Task RollAsync(EarlierVersion release, string project)
     {
         using WalletNodes nodes = new(output);
-        (string today, string earlier) = (nodes.Program, await release.BuildAsync("examples/PersistenceTutorial/Wallets"));
+        (string today, string earlier) = (nodes.Program, await release.BuildAsync(project));
         nodes.Program = earlier;
         await nodes.StartAsync(Voters);
         foreach (int node in Voters)
