@@ -9,21 +9,36 @@ namespace RaftActors.Hosting;
 internal static class CopyNode
 {
     // Without an Akka.Cluster, a shard region would wait the whole phase to deliver the messages that it has buffered.
-    private const string Alone = """
-        raft-actors.backup { directory = "", restore-until = "", restore-from = "" }
-        akka.remote.dot-netty.tcp.public-port = 0
+    private const string WithoutCluster = """
         akka.cluster.seed-nodes = []
-        akka.persistence.raft.voters = []
         akka.coordinated-shutdown.phases.cluster-sharding-shutdown-region.timeout = 2s
         """;
 
-    /// <summary>If the data folder holds a copy, changes the options and overrides the builder's HOCON so far.</summary>
+    private const string Alone = $$"""
+        raft-actors.backup { directory = "", restore-until = "", restore-from = "", restore-as = "" }
+        akka.remote.dot-netty.tcp.public-port = 0
+        akka.persistence.raft.voters = []
+        {{WithoutCluster}}
+        """;
+
+    /// <summary>
+    /// If the data folder holds a copy, changes the options and overrides the builder's HOCON so far. A rehearsal without jobs only loses
+    /// its seed nodes, which would start singletons, or be those of production.
+    /// </summary>
     /// <exception cref="RaftConfigurationException">The marker cannot be read.</exception>
     public static void Detect(AkkaConfigurationBuilder builder, RaftNodeOptions options)
     {
         string folder = options.StateFolder();
-        if (CopyMarker.Find(folder) is not { } copy)
+        CopyMarker? copy = CopyMarker.Find(folder);
+        if (copy is null or { IsRehearsal: true })
         {
+            RestoreAs setting = RestoreAs.Parse(options.RestoreAs);
+            bool isRehearsal = setting.Purpose is { } purpose ? purpose == RestorePurpose.Rehearsal : copy is not null;
+            if (isRehearsal && !setting.AllowsJobs)
+            {
+                builder.AddHocon(WithoutCluster, HoconAddMode.Prepend);
+            }
+
             return;
         }
 
@@ -42,7 +57,7 @@ internal static class CopyNode
 
     /// <summary>Whether the data folder holds a copy.</summary>
     /// <exception cref="RaftConfigurationException">The marker cannot be read.</exception>
-    public static bool IsAt(RaftNodeOptions options) => CopyMarker.Find(options.StateFolder()) is not null;
+    public static bool IsAt(RaftNodeOptions options) => CopyMarker.Find(options.StateFolder()) is { IsRehearsal: false };
 
     /// <summary>
     /// Changes the options. The result must take precedence over <see cref="RaftNodeOptions.Hocon"/>, which may name the folders,

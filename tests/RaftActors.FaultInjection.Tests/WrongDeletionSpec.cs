@@ -168,7 +168,8 @@ public sealed class WrongDeletionSpec(ITestOutputHelper output) : IDisposable
     /// <returns>The time up to which the tool promises every write. Only after an election is that before the moment.</returns>
     private async Task<DateTimeOffset> RestoreAsync(int node, DateTimeOffset until)
     {
-        ProcessResult result = await ToolAsync("restore", "--from", Backups, "--until", Typed(until), "--config", SettingsOf(node));
+        ProcessResult result = await ToolAsync(
+            "restore", "--from", Backups, "--until", Typed(until), "--config", SettingsOf(node), "--as", "production");
         _nodes.Note(result.MustBe(0, "Nothing that was committed later is included.").Errors);
         return Regex.Matches(result.Errors, @"\d{4}-\d\d-\d\dT[\d:.]+Z").Min(time => Parse(time.Value));
     }

@@ -61,7 +61,7 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
         string settings = Nodes.Folder.File("appsettings.json");
         var raft = new { NodeId = 1, DataPath = Nodes.DataOf(1), Nodes = new Dictionary<int, string> { [1] = Nodes.AddressOf(1) } };
         await File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new { Raft = raft }));
-        (await Tool.RunAsync(["restore", "--from", Backup, "--config", settings, .. options])).MustBe(0);
+        (await Tool.RunAsync(["restore", "--from", Backup, "--config", settings, "--as", "production", .. options])).MustBe(0);
     }
 
     protected void Start(int[] nodes, string hocon, string[] options)

@@ -43,8 +43,12 @@ internal sealed class VirtualHosts(
     /// <summary>Runs the <c>raftactors</c> program on a machine of its own.</summary>
     public Task<(int Code, string Output)> RunToolAsync(params string[] arguments) => RunToolAsync(NewOutsider(), ToolHocon, arguments);
 
-    /// <summary>Runs <c>raftactors restore</c> on the disk of a founder that is stopped.</summary>
-    public Task<(int Code, string Output)> RestoreAsync(int node, params string[] arguments) => RunToolAsync(
+    /// <summary>Runs <c>raftactors restore</c> on the disk of a founder that is stopped, by default as production.</summary>
+    public Task<(int Code, string Output)> RestoreAsync(int node, params string[] arguments) => RestoreWithoutPurposeAsync(
+        node, arguments.Intersect(["--as", "--copy"]).Any() ? arguments : [.. arguments, "--as", "production"]);
+
+    /// <summary>The same with no other arguments than these.</summary>
+    public Task<(int Code, string Output)> RestoreWithoutPurposeAsync(int node, params string[] arguments) => RunToolAsync(
         node,
         $"raft-actors {{ node-id = {node}, nodes {{ {string.Join(", ", Founders.Select(n => $"{n} = \"{Address(n)}\""))} }} }}",
         ["restore", .. arguments]);

@@ -34,7 +34,7 @@ public sealed class BackupMemorySpec
 
         HeapWatch heap = new();
         await new RaftAdmin(tool).BackupAsync(cluster.Address(1), node.Name, file, progress: heap);
-        await RaftBackup.RestoreAsync(tool, [file], progress: heap);
+        await RaftBackup.RestoreAsync(tool, [file], new() { Purpose = RestorePurpose.Production }, heap);
 
         Assert.InRange(new FileInfo(file).Length, StateMiB * MiB, (StateMiB + 1) * MiB);
         Assert.InRange(heap.Samples, 8, 32);

@@ -82,7 +82,7 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
     {
         Advance(now);
         string? refusal = _isClosed ? "the actor system is shutting down"
-            : IsInCopy ? "this node is a copy that was restored for reading, whose fencing tokens would fence production out"
+            : IsInCopy ? "this node is a copy that was restored for reading, or a rehearsal, whose tokens would fence production out"
             : _held.Count + _waitingCount >= maxLocks ? $"this node already holds or waits for {maxLocks} locks, which is the limit"
             : null;
         if (refusal is not null)

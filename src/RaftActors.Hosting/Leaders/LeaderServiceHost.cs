@@ -7,7 +7,7 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Hosting.Leaders;
 
-/// <summary>Keeps one run of a leader service going for each matching stream that this node leads; none on a copy.</summary>
+/// <summary>Keeps one run of a leader service going for each matching stream that this node leads, unless it runs no jobs.</summary>
 /// <remarks>It starts after all hosted services and stops before them, so the order of registration does not matter.</remarks>
 internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory scopes, LeaderServiceKey key, CatalogLink? catalog)
     : IHostedLifecycleService, IDisposable
@@ -37,11 +37,6 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
     public Task StartedAsync(CancellationToken cancellationToken)
     {
         RaftStreams streams = RaftStreams.Get(system);
-        if (streams.IsCopy)
-        {
-            return Task.CompletedTask;
-        }
-
         _listener = LeaderListener.Subscribe(system, changed =>
         {
             if (Matches(changed.Stream.Definition))
@@ -71,7 +66,8 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
 
     public void Dispose() => _ = CancelAllAsync();
 
-    private bool Matches(StreamDefinition stream) => !stream.IsCatalog && (stream.Catalog ?? stream.Name) == key.Name;
+    // Asked for each leadership, because a node that joins a rehearsal learns of that only after its start.
+    private bool Matches(StreamDefinition stream) => !stream.RunsNoJobs && !stream.IsCatalog && (stream.Catalog ?? stream.Name) == key.Name;
 
     private Task CancelAllAsync()
     {

@@ -151,7 +151,7 @@ internal sealed class TestNode : IDisposable
             $$"""
             {{Mark}} = on
             raft-actors { finalize = automatic, development = on }
-            raft-actors.backup { directory = "", restore-until = "", restore-from = "" }
+            raft-actors.backup { directory = "", restore-until = "", restore-from = "", restore-as = "" }
             akka.remote.enabled-transports = ["{{Tcp}}"]
             {{Tcp}} { public-port = 0, enable-ssl = off, ssl { required = off, secret = "" } }
             akka.cluster { seed-nodes = [], min-nr-of-members = 1 }

@@ -21,7 +21,8 @@ internal sealed class CopyOption
 
     /// <param name="command">Gets the option.</param>
     /// <param name="members">Its option that cannot be combined with this one.</param>
-    public CopyOption(Command command, Option members)
+    /// <param name="purpose">Another such option.</param>
+    public CopyOption(Command command, Option members, Option purpose)
     {
         command.Add(_address);
         OptionRules.MustBe(
@@ -31,6 +32,8 @@ internal sealed class CopyOption
                 && RaftNodeOptions.Split(Name, text!).Host is not ("0.0.0.0" or "::"));
         _address.Validators.Add(result => OptionRules.Require(
             result, result.GetResult(members) is null or { Implicit: true }, $"A copy has one node, so {Name} excludes {members.Name}."));
+        _address.Validators.Add(result => OptionRules.Require(
+            result, result.GetResult(purpose) is null or { Implicit: true }, $"A copy is for reading, so {Name} excludes {purpose.Name}."));
     }
 
     /// <summary>Null without the option.</summary>

@@ -16,6 +16,9 @@ namespace RaftActors.Node.Commands;
 /// <summary><c>raftactors restore</c>: fills the empty storage of one node of a new cluster from backups.</summary>
 internal static class RestoreCommand
 {
+    private const string RehearsalAdvice =
+        "It belongs to a rehearsal, which writes no backups. It runs jobs only with Raft:RestoreAs = rehearsal-with-jobs.";
+
     // Nobody talks to it: no port, no streams.
     public static readonly Config Offline = ConfigurationFactory.ParseString("""
         akka.actor.provider = local
@@ -39,12 +42,17 @@ internal static class RestoreCommand
             Description = "STREAM=ID,ID,..: the nodes of a stream that the application does not start on all. The same on every node.",
         };
         Option<string?> confirm = new("--confirm") { Description = "The words that the command asks for if the backup lacks streams." };
+        Option<RestorePurpose?> purpose = new("--as")
+        {
+            Description = "What the new cluster is for: production, or a rehearsal without jobs and backups. Overrides Raft:RestoreAs.",
+            HelpName = "production|rehearsal",
+        };
         Command command = new("restore", "Found a new cluster from a backup. Run it once for each new node, before the node first starts.")
         {
-            from, config, nodeId, dataPath, label, members, confirm,
+            from, config, nodeId, dataPath, label, members, confirm, purpose,
         };
         RestoreMoment moment = new(command, from);
-        CopyOption copyOption = new(command, members);
+        CopyOption copyOption = new(command, members, purpose);
         OptionRules.MustBe(
             members,
             "STREAM=ID,ID,.., such as stock=1,2,3",
@@ -57,7 +65,10 @@ internal static class RestoreCommand
                 CopyOption.Target? copy = await copyOption.LoadAsync(parsed, path, id, folder, token).ConfigureAwait(false);
                 Config node = copy?.Config ?? await LoadAsync(path, id, folder, token).ConfigureAwait(false);
                 Request request = new(
-                    parsed.GetValue(from)!, parsed.GetValue(label), parsed.GetValue(members)!, parsed.GetValue(confirm), copy);
+                    parsed.GetValue(from)!, parsed.GetValue(label), parsed.GetValue(members)!, parsed.GetValue(confirm), copy)
+                {
+                    Purpose = parsed.GetValue(purpose),
+                };
                 if (!FolderRestore.AreFolders(request.Files))
                 {
                     return await RunAsync(node, request, null, token).ConfigureAwait(false);
@@ -162,6 +173,8 @@ internal static class RestoreCommand
             AllowIncomplete = words is not null,
             StreamMembers = ReadMembers(request.Members, plan.Streams, settings),
             Undone = folder?.Undone ?? [],
+            Purpose = request.Purpose,
+            Source = folder,
         };
         options = request.Copy?.Apply(options) ?? options;
         using BackupOutput output = new("restoring", "checking the storage");
@@ -183,6 +196,10 @@ internal static class RestoreCommand
         if (request.Copy is { } copy)
         {
             await Console.Error.WriteLineAsync(copy.Advice).ConfigureAwait(false);
+        }
+        else if ((request.Purpose ?? settings.RestoreAs.Purpose) == RestorePurpose.Rehearsal)
+        {
+            await Console.Error.WriteLineAsync(RehearsalAdvice).ConfigureAwait(false);
         }
 
         foreach (StreamBackup unused in streams.Where(s => !settings.Streams.IsEmpty && !settings.Streams.Any(c => c.Id == s.Id)))
@@ -230,5 +247,8 @@ internal static class RestoreCommand
         return members;
     }
 
-    private sealed record Request(string[] Files, string? Label, string[] Members, string? Confirmation, CopyOption.Target? Copy);
+    private sealed record Request(string[] Files, string? Label, string[] Members, string? Confirmation, CopyOption.Target? Copy)
+    {
+        public RestorePurpose? Purpose { get; init; }
+    }
 }

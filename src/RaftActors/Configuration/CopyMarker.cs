@@ -6,10 +6,10 @@ using RaftActors.Disk;
 namespace RaftActors.Internal.Configuration;
 
 /// <summary>
-/// The file in a node's state directory that makes the node a copy: restored data for reading, which must not act on the world. It is
-/// stored with the data and is no setting, because a copy is started with the settings of production.
+/// The file in a node's state directory that marks restored data which must not act on the world: a copy for reading, or a node of a
+/// rehearsal. It is stored with the data and is no setting, because both are started with the settings of production.
 /// </summary>
-/// <param name="Node">The only member of every stream.</param>
+/// <param name="Node">The only member of every stream of a copy; none for a <see cref="Rehearsal"/>.</param>
 /// <param name="Address">Its <c>host:port</c>.</param>
 internal sealed record CopyMarker(NodeId Node, string Address)
 {
@@ -20,11 +20,27 @@ internal sealed record CopyMarker(NodeId Node, string Address)
 
     private const string FileName = "copy";
     private const string Heading = "RaftActors copy 1";
+    private const string RehearsalHeading = "RaftActors rehearsal 1";
+
+    /// <summary>The marker of every node of a rehearsal, which keeps its configured members and addresses.</summary>
+    public static CopyMarker Rehearsal { get; } = new(NodeId.None, "");
+
+    public bool IsRehearsal => Node.IsNone;
+
+    /// <summary>Null for production.</summary>
+    public static CopyMarker? For(RestorePurpose? purpose) => purpose == RestorePurpose.Rehearsal ? Rehearsal : null;
+
+    /// <summary>What health and the log say about a rehearsal.</summary>
+    public static string RehearsalReason(bool runsNoJobs) =>
+        $"this cluster is a rehearsal of a restore, which {(runsNoJobs ? "runs no jobs" : "runs its jobs")} and writes no backups";
+
+    /// <summary>Whether a member's health says no more than that it is marked.</summary>
+    public static bool IsReason(string? health) => health == Reason || health == RehearsalReason(true) || health == RehearsalReason(false);
 
     /// <inheritdoc cref="Find(string)"/>
     public static CopyMarker? Find(Config config) => Find(config.GetString(DirectoryKey, null) ?? "");
 
-    /// <summary>Null if the node is no copy.</summary>
+    /// <summary>Null for a node of production.</summary>
     /// <exception cref="RaftConfigurationException">The file exists, but cannot be read. Such a node must not start.</exception>
     public static CopyMarker? Find(string stateDirectory)
     {
@@ -36,8 +52,13 @@ internal sealed record CopyMarker(NodeId Node, string Address)
 
         try
         {
-            return HeldFiles.Retry(path, () => File.ReadAllText(path)).ReplaceLineEndings("\n").Split('\n')
-                is [Heading, var node, var address, "", ..]
+            string[] lines = HeldFiles.Retry(path, () => File.ReadAllText(path)).ReplaceLineEndings("\n").Split('\n');
+            if (lines is [RehearsalHeading, "", ..])
+            {
+                return Rehearsal;
+            }
+
+            return lines is [Heading, var node, var address, "", ..]
                 && uint.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) && id > 0
                 && PeerAddress.IsValid(address)
                 ? new(new NodeId(id), address)
@@ -58,24 +79,17 @@ internal sealed record CopyMarker(NodeId Node, string Address)
     /// <exception cref="BackupException">The folder belongs to a node of the other kind, or writing failed.</exception>
     public static void Prepare(string stateDirectory, CopyMarker? copy)
     {
-        string path = Path.Combine(stateDirectory, FileName);
-        bool isMarked = stateDirectory.Length > 0 && File.Exists(path);
-        try
+        // The state directory is a setting of its own, so it may be that of production although the log store is empty.
+        bool isMarked = stateDirectory.Length > 0 && File.Exists(Path.Combine(stateDirectory, FileName));
+        if (copy is null ? isMarked : !isMarked && IsUsed(stateDirectory))
         {
-            // The state directory is a setting of its own, so it may be that of production although the log store is empty.
-            if (copy is null ? isMarked : !isMarked && IsUsed(stateDirectory))
-            {
-                throw new BackupException(
-                    $"The state directory {stateDirectory} is not empty: it belongs to {(isMarked ? "a copy" : "a node that is no copy")}. "
-                    + "Nothing was restored. Restore into an empty data folder.");
-            }
+            string owner = isMarked ? "a copy or a rehearsal" : "a node that is no copy or rehearsal";
+            throw new BackupException(
+                $"The state directory {stateDirectory} is not empty: it belongs to {owner}. Nothing was restored. Restore into an empty "
+                + "data folder.");
+        }
 
-            copy?.Write(Path.GetFullPath(path));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new BackupException($"The restore failed: the marker {path} could not be written: {e.Message}", e);
-        }
+        copy?.Write(stateDirectory);
     }
 
     /// <summary>Checks that the settings name no other node. An application that starts its streams in code may name none at all.</summary>
@@ -91,20 +105,38 @@ internal sealed record CopyMarker(NodeId Node, string Address)
         }
     }
 
-    private static bool IsUsed(string directory) => Directory.Exists(directory)
-        && ((string[])["*-state", "crashes-*"]).Any(pattern => Directory.EnumerateFileSystemEntries(directory, pattern).Any());
-
-    // Not replaced atomically: a partial file also keeps the node from starting, and the restore has to be repeated anyway.
-    private void Write(string path)
+    /// <summary>Whether a node has run with this state directory. One that cannot be read counts as used.</summary>
+    public static bool IsUsed(string directory)
     {
-        string folder = Path.GetDirectoryName(path)!;
-        DiskSync.CreateFolder(folder);
-        using (FileStream file = OwnerOnly.Open(path, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0))
+        try
         {
-            file.Write(Encoding.UTF8.GetBytes($"{Heading}\n{Node}\n{Address}\n"));
-            DiskSync.Sync(file);
+            return Directory.Exists(directory) && ((string[])["*-state", "crashes-*", "backup-folder"])
+                .Any(pattern => Directory.EnumerateFileSystemEntries(directory, pattern).Any());
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return true;
+        }
+    }
+
+    /// <summary>Writes the marker atomically, and syncs it.</summary>
+    /// <exception cref="RaftConfigurationException">The node has no state directory.</exception>
+    /// <exception cref="BackupException">Writing failed.</exception>
+    public void Write(string stateDirectory)
+    {
+        if (stateDirectory.Length == 0)
+        {
+            throw new RaftConfigurationException(DirectoryKey, null, "must be set, so that the node remembers that it is no production");
         }
 
-        DiskSync.SyncFolder(folder);
+        string path = Path.GetFullPath(Path.Combine(stateDirectory, FileName));
+        try
+        {
+            DurableFile.Write(path, Encoding.UTF8.GetBytes(IsRehearsal ? $"{RehearsalHeading}\n" : $"{Heading}\n{Node}\n{Address}\n"));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new BackupException($"The marker {path} could not be written: {e.Message}", e);
+        }
     }
 }

@@ -8,7 +8,8 @@ internal class StreamContext(StreamDefinition definition, StreamSettings setting
     public const string StreamTag = "raftactors.stream.name";
     public const string NodeTag = "raftactors.node.id";
 
-    public StreamDefinition Definition { get; } = definition;
+    /// <summary>It is replaced only between two runs of the member, when its node has learned that it belongs to a rehearsal.</summary>
+    public StreamDefinition Definition { get; set; } = definition;
 
     public StreamSettings Settings { get; } = settings;
 

@@ -30,20 +30,6 @@ internal static class ExtensionSetup
         return (IPeerTransport)Make(type, Key, className, [system]);
     }
 
-    /// <summary>Null if this node is no copy.</summary>
-    /// <exception cref="RaftConfigurationException">It is one, and its settings name other nodes.</exception>
-    public static CopyMarker? FindCopy(RaftSettings settings, ILoggingAdapter log)
-    {
-        CopyMarker? copy = CopyMarker.Find(settings.StateDirectory);
-        if (copy is not null)
-        {
-            copy.Check(settings.Nodes);
-            BackupLogLines.IsCopy(log, copy.Node, copy.Address);
-        }
-
-        return copy;
-    }
-
     /// <inheritdoc cref="NodeEnvironment.Crashes"/>
     public static NodeCrashes? RecordCrashes(ActorSystem system, string? folder, ILoggingAdapter log)
     {

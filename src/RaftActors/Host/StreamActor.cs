@@ -8,6 +8,7 @@ using RaftActors.Internal.Diagnostics.Resources;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.Node;
+using RaftActors.Internal.Members.Replicator;
 using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Host;
@@ -151,6 +152,9 @@ internal sealed class StreamActor : UntypedActor, IWithTimers
             case NodeRestarts:
                 (_restartsOnPurpose, _health) = (true, StreamHealth.Starting);
                 break;
+            case RehearsalMet:
+                OnRehearsalMet();
+                break;
             case NodeDrained:
                 _link.Gate.IsStopping = true;
                 break;
@@ -186,8 +190,25 @@ internal sealed class StreamActor : UntypedActor, IWithTimers
         }
     }
 
+    /// <summary>A member is confined when it is made, so it restarts once its node has the marker of the rehearsal.</summary>
+    private void OnRehearsalMet()
+    {
+        CopyState copy = CopyState.Of(Context.System);
+        if (!copy.IsRehearsal)
+        {
+            copy.AdoptRehearsal();
+        }
+        else if (!_link.Definition.IsInRehearsal && _node is not null && _failure is null)
+        {
+            _restartsOnPurpose = true;
+            _health = StreamHealth.Starting;
+            Context.Stop(_node);
+        }
+    }
+
     private void MakeNode()
     {
+        _link.Definition = CopyState.Of(Context.System).Confine(_link.Definition);
         _startedAt = Now;
         (_isNodeStarting, _lacksFiles) = (true, false);
         _machine = new MachineMailbox(_link.Calls = new CallbackWatch(_link, _environment.Clock, _link.Resources.Speed))

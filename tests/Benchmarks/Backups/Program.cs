@@ -27,7 +27,7 @@ foreach (int hours in (int[])[1, 12, 23])
     await MeasureAsync(
         $"plan and verify a restore, {hours} h after a whole backup",
         "Restoring ",
-        "restore", "--from", backups, "--until", until, "--config", settings, "--data-path", data);
+        "restore", "--from", backups, "--until", until, "--config", settings, "--data-path", data, "--as", "rehearsal");
 }
 
 return 0;

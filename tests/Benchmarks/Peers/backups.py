@@ -98,7 +98,8 @@ def restore(tool: str, cluster: Cluster, node: int, folder: str) -> tuple[float,
     with open(config := os.path.join(cluster.folder(node), "appsettings.json"), "w") as file:
         json.dump({"Raft": {"NodeId": node + 1, "Nodes": {i + 1: f"127.0.0.1:{port}" for i, port in enumerate(cluster.ports)}}}, file)
     began = time.monotonic()
-    with subprocess.Popen(["dotnet", tool, "restore", "--from", folder, "--config", config], stdout=subprocess.DEVNULL) as process:
+    restore = ["dotnet", tool, "restore", "--from", folder, "--config", config, "--as", "production"]
+    with subprocess.Popen(restore, stdout=subprocess.DEVNULL) as process:
         _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         raise Failure(f"the restore of node {node} of {cluster.name} has failed")

@@ -158,7 +158,7 @@ internal sealed class ServiceLife(ServiceNodes nodes)
         await Task.WhenAll(nodes.All.Select(node =>
         {
             Directory.Delete(nodes.DataOf(node), recursive: true);
-            return nodes.ToolAsync(node, "restore", "--from", BackupOn(node), "--config", "appsettings.json");
+            return nodes.ToolAsync(node, "restore", "--from", BackupOn(node), "--config", "appsettings.json", "--as", "production");
         }));
         await nodes.StartAsync(nodes.All);
 

@@ -28,10 +28,11 @@ internal sealed class BackedUpBank : IAsyncDisposable
             nodes,
             host =>
             {
-                host.Configuration["Raft:BackupPath"] = IsOn ? Path.Combine(Folder, isShared ? "" : "{NodeId}") : null;
+                host.Configuration["Raft:BackupPath"] = IsOn ? BackupPath ?? Path.Combine(Folder, isShared ? "" : "{NodeId}") : null;
                 host.Configuration["Raft:BackupRetention"] = retention;
                 host.Configuration["Raft:RestoreUntil"] = RestoreUntil;
                 host.Configuration["Raft:RestoreFrom"] = RestoreFrom;
+                host.Configuration["Raft:RestoreAs"] = RestoreAs;
                 host.Configuration["Raft:WaitForAllFounders"] = $"{WaitsForAll}";
                 host.Configuration["Raft:HealEmptyDisks"] = $"{Heals}";
                 host.Services.AddRaftStream<Deposit>(Main).AddHealthChecks();
@@ -70,6 +71,12 @@ internal sealed class BackedUpBank : IAsyncDisposable
 
     /// <inheritdoc cref="IsOn"/>
     public string? RestoreFrom { get; set; }
+
+    /// <inheritdoc cref="IsOn"/>
+    public string? RestoreAs { get; set; }
+
+    /// <summary>For the nodes that start from now on, in place of <see cref="Folder"/>.</summary>
+    public string? BackupPath { get; set; }
 
     public bool WaitsForAll { get; init; }
 

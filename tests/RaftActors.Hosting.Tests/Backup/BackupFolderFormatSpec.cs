@@ -36,7 +36,7 @@ public sealed class BackupFolderFormatSpec
     public async Task An_application_must_restore_a_moment_of_the_sample_as_it_starts()
     {
         using ReleasedFolders sample = new(Sample);
-        RestoreOptions options = new() { Until = DateTimeOffset.Parse(Moment, null) };
+        RestoreOptions options = new() { Until = DateTimeOffset.Parse(Moment, null), Purpose = RestorePurpose.Production };
         await using VirtualHosts hosts = new(
             1,
             host => host.Services.AddRaftStream<Deposit>(Main),

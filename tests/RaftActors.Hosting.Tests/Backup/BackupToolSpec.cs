@@ -56,7 +56,7 @@ public sealed class BackupToolSpec
         await ExpectAsync(5, "is truncated", "restore", "--from", truncated, "--config", settings, "--node-id", "1");
         Assert.Equal([settings], Directory.GetFileSystemEntries(fresh.Folder.Path));
         await ExpectAsync(3, "--node-id", "restore", "--from", file, "--config", settings);
-        string[] restore = ["restore", "--from", file, "--config", settings, "--node-id"];
+        string[] restore = ["restore", "--as", "production", "--from", file, "--config", settings, "--node-id"];
         await ExpectAsync(0, "^(?s)(?!.*elsewhere).*Node 1 is restored", [.. restore, "1", "--members", "elsewhere=2"]);
         await ExpectAsync(5, "is not empty", [.. restore, "1"]);
 
@@ -66,7 +66,7 @@ public sealed class BackupToolSpec
         IServiceProvider second = await fresh.StartAsync(akka =>
         {
             fresh.WithRaft(akka, 2);
-            akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file]))
+            akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file], new() { Purpose = RestorePurpose.Production }))
                 .WithRaftStream<Counter>("stock");
             akka.WithRaftStream<Tally>(Visits);
         });

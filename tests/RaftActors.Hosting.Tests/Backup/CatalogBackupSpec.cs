@@ -134,7 +134,7 @@ public sealed class CatalogBackupSpec : IDisposable
         ActorSystem system = ActorSystem.Create("restore", offline.WithFallback(OptionsOf(cluster, node, nodes).ToConfig()));
         try
         {
-            return await RaftBackup.RestoreAsync(system, files, options);
+            return await RaftBackup.RestoreAsync(system, files, (options ?? new()) with { Purpose = RestorePurpose.Production });
         }
         finally
         {

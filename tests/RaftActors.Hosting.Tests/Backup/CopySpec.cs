@@ -123,6 +123,7 @@ public sealed class CopySpec : IAsyncLifetime
         (await RestoreAsync(address)).MustBe(3, "--data-path");
         (await RestoreAsync("4100")).MustBe(2, "must be HOST:PORT");
         (await RestoreAsync(address, "--members", "counter=1")).MustBe(2, "excludes --members");
+        (await RestoreAsync(address, "--as", "production")).MustBe(2, "excludes --as");
         (await RestoreAsync(address, "--data-path", _hosts.DataOf(1))).MustBe(5, "is not empty");
         KeepOnlyState(_hosts.DataOf(1));
         (await RestoreAsync(address, "--data-path", _hosts.DataOf(1))).MustBe(5, "belongs to a node that is no copy");
@@ -130,7 +131,8 @@ public sealed class CopySpec : IAsyncLifetime
 
         (await RestoreAsync(address, "--data-path", CopyFolder)).MustBe(0);
         KeepOnlyState(CopyFolder);
-        (await Tool.RunAsync("restore", "--from", Backup, "--config", Settings, "--node-id", "1", "--data-path", CopyFolder))
+        string[] asProduction = ["restore", "--from", Backup, "--config", Settings, "--as", "production"];
+        (await Tool.RunAsync([.. asProduction, "--node-id", "1", "--data-path", CopyFolder]))
             .MustBe(5, "belongs to a copy");
 
         static void KeepOnlyState(string data) =>

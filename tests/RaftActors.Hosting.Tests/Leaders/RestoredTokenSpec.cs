@@ -68,7 +68,8 @@ public sealed class RestoredTokenSpec : IDisposable
         await using VirtualHosts fresh = new(
             1,
             builder => _ = isRestored ? AddCatalog(builder.Services) : null,
-            akka => _ = isRestored ? null : akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file])));
+            akka => _ = isRestored ? null : akka.WithActors(
+                (system, _) => RaftBackup.RestoreAsync(system, [file], new() { Purpose = RestorePurpose.Production })));
         await fresh.StartAllAsync();
         await fresh.StopAsync(1);
         isRestored = true;

@@ -165,7 +165,7 @@ public sealed class ProceduresSpec(ITestOutputHelper output) : IAsyncLifetime
         await Task.WhenAll(_shop.ServerOf.Keys.Select(async node =>
         {
             _shop.Wipe(node);
-            (await _shop.ToolAsync(node, $"restore --from '{_shop.BackupFile}' --config appsettings.json")).MustBe(0);
+            (await _shop.ToolAsync(node, $"restore --from '{_shop.BackupFile}' --config appsettings.json --as production")).MustBe(0);
             await _shop.StartAsync(node);
         }));
         TestProcess client = await _shop.StartClientAsync(Office, 5, _shop.AddressOf(1), _shop.AddressOf(2));

@@ -145,10 +145,11 @@ public sealed class FolderCareSpec
         string time = Regex.Match(refusal.Output, @"--until (\S+Z)", RegexOptions.None, TimeSpan.FromMinutes(1)).Groups[1].Value;
         foreach (int node in rehearsal.Hosts.Founders)
         {
-            Expect(await rehearsal.Hosts.RestoreAsync(node, "--from", production.Folder, "--until", time), 0);
+            Expect(await rehearsal.Hosts.RestoreAsync(node, "--from", production.Folder, "--until", time, "--as", "rehearsal"), 0);
         }
 
-        await rehearsal.StartAsync();
+        await rehearsal.Hosts.StartAllAsync();
+        await WaitAsync(10);
         Assert.Equal(balance, await rehearsal.BalanceAsync());
         await load;
     }

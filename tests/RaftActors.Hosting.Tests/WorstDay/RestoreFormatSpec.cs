@@ -1,13 +1,16 @@
 using System.Text;
+using System.Text.Json;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Internal.Operations.Restoring;
+using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
 using ZstdSharp;
 
 namespace RaftActors.Hosting.Tests.WorstDay;
 
-/// <summary>Files as release 0.7.0 writes them. The samples never change.</summary>
+/// <summary>Files as releases since 0.7.0 write them. The samples never change.</summary>
 public sealed class RestoreFormatSpec
 {
     private const long Moment = 1798898579000;
@@ -40,6 +43,49 @@ public sealed class RestoreFormatSpec
 
         Assert.Equal(reason is null, found is null);
         Assert.Contains(reason ?? "", found ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_receipt_of_a_rehearsal_must_stop_only_a_rehearsal()
+    {
+        using TemporaryFolder folder = new();
+        File.WriteAllText(folder.File("restored-20270102T140259000Z-0a1b2c3d.json"), """{"node":1,"nodes":{"1":"a:1"},"rehearsal":true}""");
+        RestoreReceipt production = new(1, new() { [1] = "a:1" });
+
+        Assert.Null(production.WhyNotAgain(folder.Path, Moment));
+        Assert.NotNull((production with { Rehearsal = true }).WhyNotAgain(folder.Path, Moment));
+    }
+
+    [Fact]
+    public void The_marker_of_a_rehearsal_must_keep_its_format()
+    {
+        using TemporaryFolder state = new();
+
+        CopyMarker.Prepare(state.Path, CopyMarker.Rehearsal);
+
+        Assert.Equal("RaftActors rehearsal 1\n", File.ReadAllText(state.File("copy")));
+        Assert.Equal(CopyMarker.Rehearsal, CopyMarker.Find(state.Path));
+    }
+
+    [Fact]
+    public void The_frames_of_a_rehearsal_must_have_their_flag()
+    {
+        FrameIdentity sender = new() { IsRehearsal = true };
+        PeerFrameHeader header = new(PeerFrameType.Introduction, new(1), new(2), Term.Zero, LogIndex.Zero, false, default, sender.OfStream);
+
+        PeerFrame frame = PeerFrameHeader.Seal(header.Allocate(0));
+
+        Assert.Equal(0x20, frame.Bytes.Span[31]);
+        Assert.True(PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader read, out _, out _));
+        Assert.Equal(header, read);
+    }
+
+    [Fact]
+    public void The_address_in_a_header_must_be_read()
+    {
+        const string Sample = """{"number":0,"time":9,"started":1,"retention":10000,"address":"a:1","peers":[],"streams":[]}""";
+
+        Assert.Equal("a:1", JsonSerializer.Deserialize<LogHeader>(Sample, LogFile.Json)!.Address);
     }
 
     [Fact]

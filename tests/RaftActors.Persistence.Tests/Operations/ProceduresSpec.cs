@@ -42,7 +42,7 @@ public sealed class ProceduresSpec
         Dictionary<int, string> nodes = new() { [1] = cluster.Address(1) };
         await File.WriteAllTextAsync(
             settings, JsonSerializer.Serialize(new { Raft = new { NodeId = 1, DataPath = cluster.DataOf(1), Nodes = nodes } }));
-        (await Tool.RunAsync("restore", "--from", backup, "--config", settings)).MustBe(0);
+        (await Tool.RunAsync("restore", "--from", backup, "--config", settings, "--as", "production")).MustBe(0);
         await cluster.StartAsync(1);
         await Poll.RetryAsync(() => ReadAsync(application, Offset.NoOffset()), e => e is QueryFailedException);
 

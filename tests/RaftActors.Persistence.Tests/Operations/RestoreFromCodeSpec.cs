@@ -12,6 +12,8 @@ namespace RaftActors.Persistence.Tests.Operations;
 /// <summary>The restore that the manual shows, in a host whose extensions start streams by themselves.</summary>
 public sealed class RestoreFromCodeSpec
 {
+    private static readonly RestoreOptions AsProduction = new() { Purpose = RestorePurpose.Production };
+
     [Theory]
     [InlineData("as a startup")]
     [InlineData("with the actors")]
@@ -23,9 +25,9 @@ public sealed class RestoreFromCodeSpec
         await using HostCluster cluster = new(1, AddCatalogAfterAkka, akka =>
         {
             _ = file is null ? akka
-                : how == "as a startup" ? akka.AddStartup((system, _) => RaftBackup.RestoreAsync(system, [file]))
-                : how == "with the actors" ? akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file]))
-                : akka.WithActors((system, registry) => { _ = RaftBackup.RestoreAsync(system, [file]); });
+                : how == "as a startup" ? akka.AddStartup((system, _) => RaftBackup.RestoreAsync(system, [file], AsProduction))
+                : how == "with the actors" ? akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file], AsProduction))
+                : akka.WithActors((system, registry) => { _ = RaftBackup.RestoreAsync(system, [file], AsProduction); });
             akka.WithRaftLease().WithRaftPersistence().WithActors((system, _) => diary = Diary.Start(system, "diary"));
         });
         await cluster.StartAllAsync();

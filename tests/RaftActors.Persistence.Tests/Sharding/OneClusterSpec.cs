@@ -178,7 +178,8 @@ public sealed class OneClusterSpec
         await original.ServeAsync(1, 2, 3);
         string file = original.Folder.File("all.backup");
         await RaftBackup.WriteAsync(original.System(1), file);
-        copy.Prepare = (_, akka) => akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file]));
+        copy.Prepare = (_, akka) =>
+            akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file], new() { Purpose = RestorePurpose.Production }));
 
         await copy.StartNodesAsync(1, 2, 3);
 

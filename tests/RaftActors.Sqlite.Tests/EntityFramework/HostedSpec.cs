@@ -64,7 +64,7 @@ public sealed class HostedSpec(ITestOutputHelper output)
             (raft.NodeId, raft.DataPath) = (1, restored.DataOf(1));
             raft.Nodes = new Dictionary<string, string> { ["1"] = restored.Address(1) };
         }));
-        await RaftBackup.RestoreAsync(restored.System(1), [file]);
+        await RaftBackup.RestoreAsync(restored.System(1), [file], new() { Purpose = RestorePurpose.Production });
         await restored.StopAsync(1);
         await restored.StartAllAsync();
 

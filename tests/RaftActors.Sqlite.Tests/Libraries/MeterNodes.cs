@@ -46,7 +46,7 @@ internal sealed class MeterNodes(ITestOutputHelper output) : WebProcesses(output
         string config = Folder.File("restored.json");
         var raft = new { NodeId = node, DataPath = DataOf(node), Nodes = new Dictionary<int, string> { [node] = AddressOf(node) } };
         await File.WriteAllTextAsync(config, JsonSerializer.Serialize(new { Raft = raft }));
-        return await Tool.RunAsync("restore", "--from", Backups, "--config", config);
+        return await Tool.RunAsync("restore", "--from", Backups, "--config", config, "--as", "production");
     }
 
     /// <summary>Repeats SQL that does no harm twice until it is acknowledged.</summary>

@@ -98,7 +98,7 @@ public sealed class HostedMoveSpec(ITestOutputHelper output)
                 (raft.NodeId, raft.DataPath) = (1, restored.DataOf(1));
                 raft.Nodes = restored.Founders.ToDictionary(id => $"{id}", restored.Address);
             }));
-            await RaftBackup.RestoreAsync(restored.System(1), [old.Folder.File(file)]);
+            await RaftBackup.RestoreAsync(restored.System(1), [old.Folder.File(file)], new() { Purpose = RestorePurpose.Production });
             await DeployAsync<MovedBank>(restored, 1);
 
             await Poll.UntilAsync(() => Elections.RetryAsync(() => Stream(restored, 1).QueryAsync(new IsInSqlite())));

@@ -87,7 +87,7 @@ public sealed class StoreBackupSpec
         Directory.Delete(Path.Combine(cluster.DataOf(1), "log"), recursive: true);
         Directory.Delete(Path.Combine(cluster.DataOf(1), "snapshots"), recursive: true);
 
-        cluster.Prepare = system => RaftBackup.RestoreAsync(system, [file]);
+        cluster.Prepare = system => RaftBackup.RestoreAsync(system, [file], new() { Purpose = RestorePurpose.Production });
         await cluster.StartAsync(1);
         Assert.Equal(1, await cluster.SoldAsync(1));
         Assert.True(Directory.Exists(Path.Combine(cluster.StatesOf(1).Single(), "foreign-1")));
@@ -183,7 +183,7 @@ public sealed class StoreBackupSpec
         string settings = restored.Folder.File("appsettings.json");
         Dictionary<int, string> nodes = new() { [1] = restored.Address(1) };
         await File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new { Raft = new { NodeId = 1, Nodes = nodes, DataPath = "1" } }));
-        (await Tool.RunAsync("restore", "--from", file, "--config", settings)).MustBe(0, "Node 1 is restored");
+        (await Tool.RunAsync("restore", "--from", file, "--config", settings, "--as", "production")).MustBe(0, "Node 1 is restored");
         await restored.StartAllAsync();
         Assert.Equal(7, await restored.SoldAsync(1));
     }
@@ -202,7 +202,7 @@ public sealed class StoreBackupSpec
     internal static async Task<ShopCluster> RestoreAsync(int nodes, string file)
     {
         ShopCluster cluster = ShopCluster.Of<Shop>(nodes);
-        cluster.Prepare = system => RaftBackup.RestoreAsync(system, [file]);
+        cluster.Prepare = system => RaftBackup.RestoreAsync(system, [file], new() { Purpose = RestorePurpose.Production });
         await cluster.StartAllAsync();
         cluster.Prepare = null;
         await cluster.ElectAsync();

@@ -110,7 +110,7 @@ public sealed class StoreCatalogSpec
             (raft.NodeId, raft.DataPath) = ((uint)node, cluster.DataOf(node));
             raft.Nodes = cluster.Founders.ToDictionary(id => $"{id}", cluster.Address);
         }));
-        await RaftBackup.RestoreAsync(cluster.System(node), [file]);
+        await RaftBackup.RestoreAsync(cluster.System(node), [file], new() { Purpose = RestorePurpose.Production });
         await cluster.StopAsync(node);
     }
 }

@@ -79,7 +79,7 @@ public static class RaftBackup
     /// <param name="progress">Called after each megabyte or less that is written.</param>
     /// <param name="cancellationToken">Cancels the restore. The streams then refuse to start until the restore is repeated.</param>
     /// <returns>The streams that this node holds.</returns>
-    /// <exception cref="RaftConfigurationException">The node id or the members are missing or invalid.</exception>
+    /// <exception cref="RaftConfigurationException">The node id, the members or the purpose are missing or invalid.</exception>
     /// <exception cref="BackupException">A file is damaged, streams are missing, the storage is not empty, or writing failed.</exception>
     public static Task<IReadOnlyList<StreamBackup>> RestoreAsync(
         ActorSystem system,
@@ -110,7 +110,7 @@ public static class RaftBackup
                 await FolderRestore.OpenAsync(files, target, system.Scheduler.Now, null, cancellationToken).ConfigureAwait(false);
             await using (folder.ConfigureAwait(false))
             {
-                options = options with { Undone = folder.Undone };
+                options = options with { Undone = folder.Undone, Source = folder };
                 return folder.WhyGaps is { } gaps && !options.AllowIncomplete
                     ? throw new BackupException($"{gaps} Nothing was restored.") { Missing = folder.Point.Gaps }
                     : await RunAsync(() => Task.FromResult(folder.Plan)).ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Host.Restores;
+using RaftActors.Internal.Operations.Backup;
 
 namespace RaftActors;
 
@@ -39,6 +40,15 @@ public sealed record RestoreOptions
 
     /// <summary>Which cluster to restore if a backup folder has several, by the name that <c>raftactors backup --list</c> shows.</summary>
     public string? History { get; init; }
+
+    /// <summary>
+    /// What the new cluster is for, the same on every node; null for <c>raft-actors.backup.restore-as</c>. Without either, only a node that
+    /// restores its own backup folder at its own address is restored, as production.
+    /// </summary>
+    public RestorePurpose? Purpose { get; init; }
+
+    /// <summary>The backup folders that are restored, as evidence for the purpose; null for files, and if it has been decided.</summary>
+    internal IRestoreSource? Source { get; init; }
 
     /// <summary>The marker to write if the node is to be a copy.</summary>
     internal CopyMarker? Copy { get; init; }

@@ -82,8 +82,14 @@ public sealed record StreamDefinition
     /// <summary>Why proposals that arrive as messages, as those of remote clients do, are refused; null if they are accepted.</summary>
     internal string? WhyClosedToClients { get; init; }
 
-    /// <summary>The stream runs on a node that <see cref="RaftStreams.IsCopy"/>.</summary>
+    /// <summary>The stream runs on a copy for reading.</summary>
     internal bool IsInCopy { get; init; }
+
+    /// <summary>The stream belongs to a rehearsal of a restore.</summary>
+    internal bool IsInRehearsal { get; init; }
+
+    /// <summary>The stream runs on a node that <see cref="RaftStreams.IsCopy"/>.</summary>
+    internal bool RunsNoJobs { get; init; }
 
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c> for this stream; null for none.</summary>
     public Config? Settings { get; init; }

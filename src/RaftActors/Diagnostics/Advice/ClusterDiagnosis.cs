@@ -53,7 +53,7 @@ internal sealed class ClusterDiagnosis
     }
 
     private static bool IsWell(MemberReport member) => member is { IsReady: true, StartWait: null }
-        and ({ KnownHealth: StreamHealth.Healthy } or { HealthReason: CopyMarker.Reason });
+        && (member.KnownHealth == StreamHealth.Healthy || CopyMarker.IsReason(member.HealthReason));
 
     private static string Sentence(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..].TrimEnd('.')}.";
 

@@ -24,6 +24,12 @@ internal static class BackupLogLines
             + "readers, leader services or locks. For production, restore again without --copy",
             node, address);
 
+    public static void IsRehearsal(ILoggingAdapter log, string reason) =>
+        log.Event(518).Warning("This node is no production: {Reason}. See Raft:RestoreAs", reason);
+
+    public static void RehearsalRefused(ILoggingAdapter log, string reason) =>
+        log.Event(519).Warning("A rehearsal of a restore lists this node as a member, and its frames are ignored: {Reason}", reason);
+
     public static void FolderFails(ILoggingAdapter log, string folder, string reason) =>
         log.Event(504).Warning("Backups to {Folder} fail, and are retried: {Reason}", folder, reason);
 

@@ -45,7 +45,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         string trouble = streams.IsShuttingDown ? "is shutting down" : absent is null ? "" : $"has not started catalog {absent}";
         return new NodeReport(
             streams.NodeId,
-            environment.Settings.HoldsFinalization || streams.IsCopy,
+            environment.Settings.HoldsFinalization || declared.Any(link => link.Definition.IsInCopy),
             LogRules.CurrentFormat,
             trouble,
             streams.Builds.Latest,

@@ -53,7 +53,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
 
     /// <summary>Tells the state machine and the observer when this member starts or stops leading or following.</summary>
     public LeadershipCalls Leadership { get; } =
-        new(context.NodeId, observer, context.Link.Status.Leading, context.Events, context.Link.Definition.IsInCopy);
+        new(context.NodeId, observer, context.Link.Status.Leading, context.Events, context.Link.Definition.RunsNoJobs);
 
     /// <summary>Checks that a replay of the log rebuilds a state in memory as it was, and otherwise stops the member.</summary>
     public ReplayGuard Replays => field ??= new(context, this);

@@ -23,6 +23,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWa
             Incarnation = core.Incarnation,
             Stream = core.Identity,
             Generation = core.Generation,
+            IsRehearsal = node.Link.Definition.IsInRehearsal,
         };
         CompareWithConfiguration();
         if (core.Founding is not null && !node.Link.Gate.HasRun && !node.Link.Status.IsImportDue)

@@ -493,6 +493,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return $"it came from {Sender.Path.Address}, which is not where node {_peer} is";
         }
 
+        if (header.Identity.IsRehearsal && !Identity.IsRehearsal)
+        {
+            // The protocol tolerates the loss of this frame, and the node says in its log whether it joins the rehearsal.
+            _link.Gate.Stream.Tell(new RehearsalMet());
+            return null;
+        }
+
         if (BypassesCore(header.Type) && header.Identity.Stream.IsAnotherThan(Identity.Stream))
         {
             return $"it belongs to another stream with this number, identity {header.Identity.Stream}; this one is {Identity.Stream}";

@@ -75,7 +75,7 @@ internal sealed class TransportAdapter(AkkaTransport inner, ExtendedActorSystem 
         AkkaRelease.Check(typeof(AssociationHandle).Assembly.GetName().Version!);
         TlsCheck.Check(config);
         Policy = AccessPolicy.Read(config, system.Name);
-        _isCopy = CopyMarker.Find(config) is not null;
+        _isCopy = CopyMarker.Find(config) is { IsRehearsal: false };
         MayBypassAkka = config.GetStringList($"{TlsCheck.SectionOf(config)}.applied-adapters", []) is [AdapterProvider.Name];
 
         (Address address, TaskCompletionSource<IAssociationEventListener> below) = await inner.Listen().ConfigureAwait(false);

@@ -16,8 +16,11 @@ public readonly record struct FrameIdentity(ulong Incarnation, Generation Genera
     public StreamIdentity Stream { get; init; }
 
     /// <summary>The identity of a frame outside the consensus protocol: the sender's stream, without incarnation or generation.</summary>
-    public FrameIdentity OfStream => new(0, Generation.First) { Stream = Stream };
+    public FrameIdentity OfStream => new(0, Generation.First) { Stream = Stream, IsRehearsal = IsRehearsal };
 
     /// <summary>Incarnation and generation are unknown: the frame does not carry flag 0x40.</summary>
     public bool IsUnknown => Incarnation == 0 && Generation == Generation.First;
+
+    /// <summary>The member belongs to a rehearsal of a restore: the frame carries flag 0x20.</summary>
+    internal bool IsRehearsal { get; init; }
 }

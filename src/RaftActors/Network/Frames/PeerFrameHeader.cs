@@ -61,6 +61,9 @@ public readonly record struct PeerFrameHeader(
     /// <summary>The header flag which says that the header ends with the sender's incarnation and generation.</summary>
     private const byte FlagIdentity = 0x40;
 
+    /// <summary>The header flag of a rehearsal's members. Earlier releases refuse it, and so cannot join one and run its jobs.</summary>
+    private const byte FlagRehearsal = 0x20;
+
     /// <summary>The bytes of the sender's identity in a header: 8 for its incarnation, and 8 for its generation.</summary>
     private const int IdentitySize = 16;
 
@@ -138,7 +141,7 @@ public readonly record struct PeerFrameHeader(
         BinaryPrimitives.WriteInt64LittleEndian(frame.AsSpan(18), Index.Value);
         frame[26] = Accepted ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteUInt32LittleEndian(frame.AsSpan(BodyLengthOffset), (uint)bodyLength);
-        frame[FlagsOffset] = flags;
+        frame[FlagsOffset] = Identity.IsRehearsal ? (byte)(flags | FlagRehearsal) : flags;
         frame[FlagsOffset + 1] = (byte)Identity.Stream.Value;
         frame[FlagsOffset + 2] = (byte)(Identity.Stream.Value >> 8);
         frame[FlagsOffset + 3] = (byte)(Identity.Stream.Value >> 16);
@@ -182,7 +185,7 @@ public readonly record struct PeerFrameHeader(
         }
 
         byte flags = frame[FlagsOffset];
-        if ((flags & ~(FlagStream | FlagIdentity)) != 0)
+        if ((flags & ~(FlagStream | FlagIdentity | FlagRehearsal)) != 0)
         {
             error = $"unknown flags 0x{flags:x2}";
             return false;
@@ -221,7 +224,7 @@ public readonly record struct PeerFrameHeader(
             new LogIndex(index),
             accepted == 1,
             new StreamId(stream),
-            ReadIdentity(identity) with { Stream = streamIdentity });
+            ReadIdentity(identity) with { Stream = streamIdentity, IsRehearsal = (flags & FlagRehearsal) != 0 });
         error = null;
         return true;
     }

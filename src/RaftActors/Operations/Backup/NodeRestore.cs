@@ -38,6 +38,13 @@ internal static class NodeRestore
             throw new RaftConfigurationException($"{RaftSettings.Root}.node-id", null, "must say which node of the new cluster this is");
         }
 
+        RestorePurpose? asked = options.Purpose ?? settings.RestoreAs.Purpose;
+        if (asked == RestorePurpose.Rehearsal && options.Copy is null)
+        {
+            // Other identities keep a rehearsal apart from production that is restored from the same state.
+            options = options with { Label = $"rehearsal {options.Label}" };
+        }
+
         StreamDatabases databases = new(system, settings);
         string? states = StoreFolder.RootOf(system.Settings.Config, settings, databases.SnapshotPlugin);
         Dictionary<StreamId, StreamRestore> streams = [];
@@ -60,7 +67,9 @@ internal static class NodeRestore
             Dictionary<StreamId, StreamRestore> free =
                 await FindStreamsToWriteAsync(system, settings, databases.JournalPlugin, node, streams, options, token)
                     .ConfigureAwait(false);
-            CopyMarker.Prepare(settings.StateDirectory, options.Copy);
+            CopyMarker? marker = options.Copy
+                ?? CopyMarker.For(await new PurposeCheck(settings, node, options.Source).DecideAsync(asked, token).ConfigureAwait(false));
+            CopyState.Of(system).Prepare(states ?? "", marker);
             await MigrationHolds.Of(system).StoreAsync(states, options.Copy is null ? options.Undone : []).ConfigureAwait(false);
             await WriteAsync(plan.Inputs, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
         }

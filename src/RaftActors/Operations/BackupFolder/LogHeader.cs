@@ -17,6 +17,12 @@ internal sealed record LogHeader
     public required long Retention { get; init; }
 
     /// <summary>
+    /// The writing node's address in <c>raft-actors.nodes</c>; empty if that does not list it. It is null in the files of releases up to
+    /// 0.7.0, which are the only ones that a rehearsal may have written.
+    /// </summary>
+    public string? Address { get; init; }
+
+    /// <summary>
     /// The names of the node folders that the writing node knows to belong to its cluster. Readers group folders by them.
     /// </summary>
     public required string[] Peers { get; init; }

@@ -89,7 +89,8 @@ internal sealed class FolderIndex
     /// <exception cref="BackupException">There is none of that name, or several could be meant.</exception>
     public History Choose(RestoreTarget target)
     {
-        if (CandidatesFor(target) is [var only])
+        History[] candidates = CandidatesFor(target);
+        if (candidates is [var only])
         {
             return only;
         }
@@ -98,15 +99,42 @@ internal sealed class FolderIndex
             ? "The folder has the backups of several clusters"
             : $"The folder has no history '{target.History}'";
         string option = target.MayBeAfterEnd ? "RestoreFrom, as FOLDER/NAME" : "--history";
+        if (target.History is null && Array.Find(candidates, history => candidates.Any(old => MayRehearse(old, history))) is { } doubtful)
+        {
+            problem += $", and {doubtful.Name} may be a rehearsal";
+        }
+
         throw new BackupException($"{problem}. Choose one with {option}:{Describe(Histories)}");
     }
 
     /// <summary>
-    /// Describes histories for a message, each on a new line: its name, its origin, its streams and its restorable periods.
+    /// Describes histories for a message, each on a new line: its name, its origin, its streams, its restorable periods and addresses.
     /// </summary>
     public static string Describe(IEnumerable<History> histories) => string.Concat(histories.Select(static history =>
         $"\n  {history.Name}: {(history.IsRestored ? "restored" : "founded")}, {history.Streams.Length} streams, "
-        + Moments.Text(history.Periods(new()))));
+        + string.Join(", at ", [Moments.Text(history.Periods(new())), .. AddressesOf(history)])));
+
+    private static IEnumerable<string> AddressesOf(History history) =>
+        history.Nodes.Select(static node => node.Address ?? "").Where(static address => address.Length > 0).Distinct();
+
+    /// <summary>
+    /// True if <paramref name="next"/> was restored after <paramref name="old"/> began, and may have tested that one's backups instead of
+    /// succeeding it: it ran beside the old cluster, or is of a release that let rehearsals write backups.
+    /// </summary>
+    private static bool MayRehearse(History old, History next)
+    {
+        if (!next.IsRestored || next.Started <= old.Started || next.Continues(old))
+        {
+            return false;
+        }
+
+        bool isUnmarked = next.Nodes.All(static node => node.Address is null);
+        return isUnmarked || old.Nodes.Any(node => node.LastTime >= next.Started && !HasMadeWay(node));
+
+        // In a restore from node to node, the clusters overlap too. But each old node stops before the new one with its ID starts.
+        bool HasMadeWay(NodeFiles node) =>
+            next.Nodes.Where(other => other.Id == node.Id).Min(other => (long?)other.Started) > node.LastTime;
+    }
 
     /// <summary>
     /// True if <paramref name="next"/> is a restored cluster that has taken the place of <paramref name="old"/>: the old one ended before
@@ -170,7 +198,8 @@ internal sealed class FolderIndex
     /// <summary>
     /// The histories (each the backups of one cluster) that a target may mean. A target that names one means that one, and a target with an
     /// index may mean any. For the newest state, they are the latest one and all that it has not replaced or outlived. For a moment,
-    /// they are the latest one that had started by then, and the earlier ones that had not ended.
+    /// they are the latest one that had started by then, and the earlier ones that had not ended. Both include every history of which the
+    /// latest may be a rehearsal.
     /// </summary>
     private History[] CandidatesFor(RestoreTarget target)
     {
@@ -192,6 +221,11 @@ internal sealed class FolderIndex
         }
 
         History latest = begun[^1];
+        if (begun.Any(other => MayRehearse(other, latest)))
+        {
+            return [.. begun.Where(other => other == latest || MayRehearse(other, latest))];
+        }
+
         if (moment is null || (target.MayBeAfterEnd && moment > latest.End))
         {
             // A cluster that has lost its disks and started empty writes to the folder too, and its state is not the one that is wanted.

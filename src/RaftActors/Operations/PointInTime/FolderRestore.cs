@@ -4,7 +4,7 @@ using RaftActors.Internal.Operations.Backup;
 namespace RaftActors.Internal.Operations.PointInTime;
 
 /// <summary>Prepares a restore from backup folders, and keeps their retention from deleting what it reads until it is disposed.</summary>
-internal sealed class FolderRestore : IAsyncDisposable
+internal sealed class FolderRestore : IRestoreSource, IAsyncDisposable
 {
     /// <summary>
     /// How many milliseconds committed entries may take to reach the folder. The moment that is suggested for restoring a running cluster
@@ -14,6 +14,12 @@ internal sealed class FolderRestore : IAsyncDisposable
 
     /// <summary>Keeps the nodes' retention from deleting files until the restore is disposed.</summary>
     private readonly RetentionHold _hold;
+
+    /// <summary>Sees which nodes have written to the folders since they were opened.</summary>
+    private readonly WriterWatch _watch;
+
+    /// <summary>When the folders were opened, in Unix milliseconds.</summary>
+    private readonly long _openedAt;
 
     /// <summary>
     /// Text for error messages that names the cluster whose backups were chosen, and lists the other clusters with backups in the folder;
@@ -27,7 +33,15 @@ internal sealed class FolderRestore : IAsyncDisposable
     /// </summary>
     private string _nearestTimes = "";
 
-    private FolderRestore(RetentionHold hold) => _hold = hold;
+    /// <summary>The backups of all clusters in the folders. Set by <see cref="OpenAsync"/>.</summary>
+    private History[] _histories = [];
+
+    private FolderRestore(WriterWatch watch, RetentionHold hold, DateTimeOffset now)
+    {
+        _watch = watch;
+        _hold = hold;
+        _openedAt = now.ToUnixTimeMilliseconds();
+    }
 
     /// <summary>
     /// The entry up to which each stream is restored, and the streams whose backups do not reach the requested moment. Set by
@@ -105,15 +119,13 @@ internal sealed class FolderRestore : IAsyncDisposable
     public static async Task<FolderRestore> OpenAsync(
         string[] folders, RestoreTarget target, DateTimeOffset now, Action<string?>? onProgress, CancellationToken cancellation)
     {
-        WriterWatch? watch = target is { IsForSeveralNodes: true, Index: null }
-            ? await WriterWatch.BeginAsync(folders).ConfigureAwait(false)
-            : null;
-        FolderRestore restore = new(await RetentionHold.TakeAsync(folders, now).ConfigureAwait(false));
+        WriterWatch watch = await WriterWatch.BeginAsync(folders).ConfigureAwait(false);
+        FolderRestore restore = new(watch, await RetentionHold.TakeAsync(folders, now).ConfigureAwait(false), now);
         try
         {
             FolderIndex index = await FolderIndex.ReadAsync(folders, usesSummaries: true, onProgress, cancellation).ConfigureAwait(false);
-            bool isStillWritten = watch is not null && await restore
-                .IsStillWrittenAsync(watch, index.Choose(target), target, now, onProgress, cancellation).ConfigureAwait(false);
+            bool isStillWritten = target is { IsForSeveralNodes: true, Index: null }
+                && await restore.IsStillWrittenAsync(index.Choose(target), target, onProgress, cancellation).ConfigureAwait(false);
             if (isStillWritten)
             {
                 // After this time, every node has saved what was committed before the hold.
@@ -122,6 +134,7 @@ internal sealed class FolderRestore : IAsyncDisposable
                 RequireMoment(index.Choose(target), target);
             }
 
+            restore._histories = index.Histories;
             restore.Damage.AddRange(index.Damage);
             History history = index.Choose(target);
             if (target.MayBeAfterEnd && target.Until > history.End)
@@ -143,6 +156,19 @@ internal sealed class FolderRestore : IAsyncDisposable
         }
     }
 
+    /// <inheritdoc/>
+    public (string Folder, string Address)? LastWriterAs(NodeId node) =>
+        FoldersOf(node).MaxBy(static files => files.LastTime) is { } last ? (last.Name, last.Address ?? "") : null;
+
+    /// <inheritdoc/>
+    public async Task<string?> FindWriterInPlaceOfAsync(NodeId node, CancellationToken cancellation)
+    {
+        NodeFiles[] same = FoldersOf(node);
+        NodeFiles[] watched = same.Intersect(Point.History.Nodes).Any() ? same : [.. same, .. Point.History.Nodes];
+        TimeSpan within = TimeToNextFile(_openedAt - watched.Max(static files => files.LastTime));
+        return await _watch.FindWriterAsync(watched, within, cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>Releases the hold, so that the retention of the folders continues.</summary>
     public ValueTask DisposeAsync() => _hold.DisposeAsync();
 
@@ -160,21 +186,25 @@ internal sealed class FolderRestore : IAsyncDisposable
         }
     }
 
+    /// <summary>The folders that were written under a node ID, by any cluster.</summary>
+    private NodeFiles[] FoldersOf(NodeId node) =>
+        [.. _histories.SelectMany(static history => history.Nodes).Where(files => files.Id == node.ToString())];
+
     /// <summary>
     /// True if the target is near the end of the history and a node still writes to that, so that the state to restore may yet change. It
     /// waits as long as a running node could need to write its next file.
     /// </summary>
     private async Task<bool> IsStillWrittenAsync(
-        WriterWatch watch, History history, RestoreTarget target, DateTimeOffset now, Action<string?>? onProgress, CancellationToken token)
+        History history, RestoreTarget target, Action<string?>? onProgress, CancellationToken token)
     {
-        long silence = now.ToUnixTimeMilliseconds() - history.End;
         if (target.Until < history.End - Timeline.MaxSilence)
         {
             return false;
         }
 
         onProgress?.Invoke("checking whether the old cluster still writes to the folder");
-        return await watch.HasWrittenAsync(history, TimeToNextFile(silence), token).ConfigureAwait(false);
+        TimeSpan within = TimeToNextFile(_openedAt - history.End);
+        return await _watch.FindWriterAsync(history.Nodes, within, token).ConfigureAwait(false) is not null;
     }
 
     /// <summary>

@@ -44,6 +44,9 @@ internal sealed class NodeFiles(string folder)
     /// <summary>The node's ID, as text from the name of its folder.</summary>
     public string Id => Name.Split('-')[1];
 
+    /// <summary>The <see cref="LogHeader.Address"/> of the node's last log file that has one.</summary>
+    public string? Address { get; private set; }
+
     /// <summary>What this node's files hold of each stream.</summary>
     public Dictionary<StreamKey, StreamFiles> Streams { get; } = [];
 
@@ -199,6 +202,7 @@ internal sealed class NodeFiles(string folder)
         }
 
         Peers.UnionWith(header.Peers);
+        Address = header.Address ?? Address;
         _previousTime = header.Time;
         Retention = Math.Min(Retention, header.Retention);
         Started = Math.Min(Started, header.Started);

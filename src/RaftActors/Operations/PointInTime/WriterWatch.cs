@@ -4,8 +4,9 @@ using RaftActors.Threads;
 namespace RaftActors.Internal.Operations.PointInTime;
 
 /// <summary>
-/// Finds out whether a cluster still writes to its backup folder, in which case its newest state would differ for each restored node. A
-/// running node answers a <see cref="RetentionHold"/> with a log file, so the watch begins before that hold is taken.
+/// Finds out whether a cluster still writes to its backup folder, in which case its newest state would differ for each restored node, and
+/// no other may take its place. A running node answers a <see cref="RetentionHold"/> with a log file, so the watch begins before that hold
+/// is taken.
 /// </summary>
 internal sealed class WriterWatch
 {
@@ -26,7 +27,10 @@ internal sealed class WriterWatch
     /// </summary>
     private readonly HashSet<(string Node, string? Series, int Files)> _before;
 
-    /// <summary>Records each node's newest log file, as the baseline for <see cref="HasWrittenAsync"/>. It blocks.</summary>
+    /// <summary>How long the watch has waited so far, which counts for later questions too.</summary>
+    private TimeSpan _waited;
+
+    /// <summary>Records each node's newest log file, as the baseline for <see cref="FindWriterAsync"/>. It blocks.</summary>
     private WriterWatch(string[] folders)
     {
         _folders = folders;
@@ -36,20 +40,22 @@ internal sealed class WriterWatch
     /// <summary>Begins the watch by recording which log files the backup folders have now.</summary>
     public static Task<WriterWatch> BeginAsync(string[] folders) => OwnThread.Run(() => new WriterWatch(folders));
 
-    /// <summary>Whether a node of the history has written a file since the watch began, or does so within a time.</summary>
-    public async Task<bool> HasWrittenAsync(History history, TimeSpan within, CancellationToken cancellation)
+    /// <summary>The name of one of these folders that gets a file within a time since the watch began; null if none does.</summary>
+    public async Task<string?> FindWriterAsync(NodeFiles[] watched, TimeSpan within, CancellationToken cancellation)
     {
-        HashSet<string> nodes = [.. history.Nodes.Select(static node => node.Name)];
-        for (TimeSpan left = within; ; left -= PollInterval)
+        HashSet<string> nodes = [.. watched.Select(static node => node.Name)];
+        while (true)
         {
-            bool hasWritten = await OwnThread.Run(() => NewestFiles(_folders).Except(_before).Any(file => nodes.Contains(file.Node)))
+            string? writer = await OwnThread
+                .Run(() => NewestFiles(_folders).Except(_before).Select(static file => file.Node).FirstOrDefault(nodes.Contains))
                 .ConfigureAwait(false);
-            if (hasWritten || left <= TimeSpan.Zero)
+            if (writer is not null || _waited >= within)
             {
-                return hasWritten;
+                return writer;
             }
 
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
+            _waited += PollInterval;
         }
     }
 

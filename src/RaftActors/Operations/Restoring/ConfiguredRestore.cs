@@ -4,6 +4,7 @@ using RaftActors.Configuration;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Host;
 using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Operations.Backup;
@@ -55,7 +56,10 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
     /// This node's ID and the addresses of its cluster, as they are left in the backup folder after a restore. The receipt outlives the
     /// node's disk, and keeps the same restore from being run again.
     /// </summary>
-    private RestoreReceipt Receipt => new(Settings.NodeId.Value, Settings.Nodes.ToDictionary(n => n.Key.Value, n => n.Value));
+    private RestoreReceipt Receipt => new(Settings.NodeId.Value, Settings.Nodes.ToDictionary(n => n.Key.Value, n => n.Value))
+    {
+        Rehearsal = Settings.RestoreAs.Purpose == RestorePurpose.Rehearsal,
+    };
 
     /// <summary>
     /// Restores the node to the configured moment, unless there is a reason against it, which is logged. In both cases the moment is
@@ -71,6 +75,7 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
             if (await OwnThread.Run(() => WhyNotRestore(record)).ConfigureAwait(false) is { } reason)
             {
                 BackupLogLines.NotRestoredAgain(_log, Settings.NodeId, _momentText, reason);
+                await OwnThread.Run(CopyState.Of(system).RequireConfiguredPurpose).ConfigureAwait(false);
             }
             else
             {
@@ -150,7 +155,8 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
                 throw gaps;
             }
 
-            await WriteAsync(record, plan, [], restore.From).ConfigureAwait(false);
+            RestorePurpose ofFile = await DecidePurposeAsync(null, namesNoOtherSource: false).ConfigureAwait(false);
+            await WriteAsync(record, plan, [], ofFile, restore.From).ConfigureAwait(false);
             return;
         }
 
@@ -170,12 +176,29 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
         await using (folder.ConfigureAwait(false))
         {
             ThrowIfUnsafe(folder);
+            bool isOwn = restore.IsOwnFolder || (namesHistory && parent == Settings.Backup?.Folder);
+            RestorePurpose purpose = await DecidePurposeAsync(folder, isOwn).ConfigureAwait(false);
             string source = $"history {folder.Point.History.Name} in {restore.From}";
             string what = folder.Point.Target.Until is null
                 ? $"the newest state of {source}, which ends at {Moments.Text(folder.Point.Moment)}. Nothing later is included"
                 : $"the state at {_momentText}, from {source}";
-            await WriteAsync(record, folder.Plan, folder.Undone, what).ConfigureAwait(false);
+            await WriteAsync(record, folder.Plan, folder.Undone, purpose, what).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Runs the <see cref="PurposeCheck"/> before the old data is moved, with what the node knows of past rehearsals.</summary>
+    private async Task<RestorePurpose> DecidePurposeAsync(FolderRestore? folder, bool namesNoOtherSource)
+    {
+        RestorePurpose? asked = Settings.RestoreAs.Purpose;
+        PurposeCheck check = new(Settings, Settings.NodeId, folder)
+        {
+            NamesNoOtherSource = namesNoOtherSource,
+            HasRehearsed = asked is null && await OwnThread.Run(HasRehearsed).ConfigureAwait(false),
+        };
+        return await check.DecideAsync(asked, CancellationToken.None).ConfigureAwait(false);
+
+        bool HasRehearsed() => CopyState.Of(system).IsRehearsal
+            || (Settings.Backup is { } backup && (Receipt with { Rehearsal = true }).WhyNotAgain(backup.Folder, restore.Until) is not null);
     }
 
     /// <summary>
@@ -211,15 +234,16 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
     /// Writes a verified plan into this node's storage. First it moves the old data aside and records that the restore has begun, unless an
     /// interrupted start has already done so. <paramref name="what"/> describes the restored state for the log.
     /// </summary>
-    private async Task WriteAsync(RestoreRecord record, RestorePlan plan, UndoneMigration[] undone, string what)
+    private async Task WriteAsync(RestoreRecord record, RestorePlan plan, UndoneMigration[] undone, RestorePurpose purpose, string what)
     {
         DeclaredMembers declared = system.Settings.Setup.Get<DeclaredMembers>().GetOrElse(new());
         RestoreOptions options = new()
         {
-            // A rehearsal at other addresses, and a later restore of the same state, are other clusters.
+            // A restore at other addresses, and a later restore of the same state, are other clusters.
             Label = $"{_momentText} {string.Join(' ', Settings.Nodes.OrderBy(node => node.Key).Select(node => node.Value))}",
             StreamMembers = declared.Streams.Where(stream => plan.Streams.Any(held => held.Id == stream.Key)).ToDictionary(),
             Undone = undone,
+            Purpose = purpose,
             MayBeComplete = record.Begun == restore.Until,
         };
 

@@ -13,11 +13,17 @@ namespace RaftActors.Internal.Operations.Restoring;
 /// <param name="Nodes">The restored cluster: the address of each node.</param>
 internal sealed record RestoreReceipt(uint Node, Dictionary<uint, string> Nodes)
 {
+    /// <summary>The cluster is a rehearsal, whose receipts must not keep production from being restored to the same moment.</summary>
+    public bool Rehearsal { get; init; }
+
     /// <summary>Why this node must not restore the moment; null if nothing is against it.</summary>
     public string? WhyNotAgain(string folder, long moment)
     {
-        // A rehearsal at other addresses may share the folder.
-        RestoreReceipt[] ofCluster = [.. FolderLayout.ReceiptsIn(folder, moment).Select(Read).Where(r => r.Nodes.Intersect(Nodes).Any())];
+        // Other clusters may share the folder.
+        RestoreReceipt[] ofCluster =
+        [
+            .. FolderLayout.ReceiptsIn(folder, moment).Select(Read).Where(r => r.Rehearsal == Rehearsal && r.Nodes.Intersect(Nodes).Any()),
+        ];
         return ofCluster.Any(receipt => receipt.Node == Node) ? $"it has been restored to that moment before, as {folder} says"
             : ofCluster.Any(receipt => !receipt.Nodes.ContainsKey(Node)) ? "the cluster has been restored without it"
             : null;

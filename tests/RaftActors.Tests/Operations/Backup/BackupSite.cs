@@ -61,6 +61,7 @@ internal sealed class BackupSite : IAsyncDisposable
             akka.persistence.journal.plugin = akka.persistence.journal.inmem
             akka.persistence.snapshot-store.plugin = akka.persistence.snapshot-store.inmem
             raft-actors.node-id = {{id}}
+            raft-actors.backup.restore-as = production
             raft-actors.stream-defaults.stop-timeout = 100ms
             # Otherwise a pause makes the leader log answer limits, and the tests expect a backup to end with their last command.
             raft-actors.stream-defaults.stop-on-exception = on

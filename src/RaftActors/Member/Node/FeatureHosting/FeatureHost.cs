@@ -148,7 +148,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     public void Start(VerdictRecovered stored)
     {
         OwnBuild build = BuildPublisher.BuildOf(node.Link.Definition, machine.Traits, environment.Catalogs, ports.Builds);
-        FeatureOptions options = node.Link.Settings.ToFeatureOptions() with { FiresTimers = !node.Link.Definition.IsInCopy };
+        FeatureOptions options = node.Link.Settings.ToFeatureOptions() with { FiresTimers = !node.Link.Definition.RunsNoJobs };
         FeatureContext member = new(node.Core, options, machine.Traits, build, _rules, Conditions)
         {
             Readers = ports.Held.Positions,

@@ -266,8 +266,12 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? RestoredWithOtherSqlite() => node.Link.Status.RestoreWarning is { } why ? (StreamHealth.Degraded, why) : null;
 
-    private Finding? InCopy() =>
-        node.Link.Definition is { IsInCopy: true, IsDeclared: true } ? (StreamHealth.Degraded, CopyMarker.Reason) : null;
+    private Finding? InCopy() => node.Link.Definition switch
+    {
+        { IsInCopy: true, IsDeclared: true } => (StreamHealth.Degraded, CopyMarker.Reason),
+        { IsInRehearsal: true, IsDeclared: true } stream => (StreamHealth.Degraded, CopyMarker.RehearsalReason(stream.RunsNoJobs)),
+        _ => null,
+    };
 
     private Finding? SlowDisk() => disk.WhySlow is { } why ? (StreamHealth.SlowDisk, why) : null;
 
