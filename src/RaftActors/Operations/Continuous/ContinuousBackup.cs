@@ -5,6 +5,7 @@ using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Host;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Threads;
@@ -205,6 +206,13 @@ internal sealed class ContinuousBackup
             TimeSpan pause = _hasFailed ? FolderReadInterval : Tick;
             Task tick = isBehind ? Task.CompletedTask : Task.Delay(pause);
             await Task.WhenAny(tick, _wholes.NextCompletion ?? tick, _stopping.Task).ConfigureAwait(false);
+            if (CopyState.Of(_node.ActorSystem).IsRehearsal)
+            {
+                // The node has joined a rehearsal, whose data must never get into a backup folder.
+                _node.Environment.Resources.Backups = null;
+                break;
+            }
+
             isFinal = _stopping.Task.IsCompleted;
             try
             {
@@ -402,6 +410,7 @@ internal sealed class ContinuousBackup
         Time = time,
         Started = _started.Date,
         Retention = (long)_settings.Retention.TotalMilliseconds,
+        Address = _node.Settings.Nodes.GetValueOrDefault(_node.NodeId, ""),
         Peers = [.. _view.Cluster.Select(node => node.Name)],
         Streams = [.. rows, .. _dormant.NextRows(beginsSeries)],
         Stopped = _dormant.Stopped.ToArray() is [_, ..] stopped ? stopped : null,
