@@ -88,7 +88,7 @@ internal sealed partial class MomentRestores(
         {
             node.RestoreUntil = usesSetting ? until : null;
             await (usesSetting ? Task.CompletedTask : tool.DoAsync(
-                $"restore --from {Folder.Root}{point.Options} --label {cluster.History}",
+                $"restore --from {Folder.Root}{point.Options} --label {cluster.History} --as production",
                 offline: node,
                 isDone: result => Task.FromResult(result.Output.Contains("is not empty", StringComparison.Ordinal))));
         }
@@ -181,7 +181,7 @@ internal sealed partial class MomentRestores(
         ServiceNode[] nodes = [.. cluster.Nodes];
         cluster.Nodes.Clear();
         ServiceNode trial = new(cluster, 1, "trial.invalid:4251", deployments.Finalized);
-        Task<Tool.Result> run = _reader.RunAsync($"restore --from {Folder.Root}{options}".Split(' '), trial);
+        Task<Tool.Result> run = _reader.RunAsync($"restore --from {Folder.Root}{options} --as rehearsal".Split(' '), trial);
         cluster.Nodes.AddRange(nodes);
         return run;
     }

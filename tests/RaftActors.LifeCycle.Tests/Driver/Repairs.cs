@@ -49,7 +49,8 @@ internal sealed partial class Repairs(
         await clients.PauseAsync();
         if (cluster.Turmoil is null)
         {
-            Tool.Result overwriting = await tool.RunAsync(["restore", "--from", backup.File], offline: cluster.Nodes[0]);
+            Tool.Result overwriting =
+                await tool.RunAsync(["restore", "--from", backup.File, "--as", "production"], offline: cluster.Nodes[0]);
             ViolationException.ThrowUnless(overwriting.ExitCode != 0, "a restore overwrites data", () => overwriting.Output);
         }
 
@@ -60,7 +61,7 @@ internal sealed partial class Repairs(
         foreach (ServiceNode node in cluster.Nodes)
         {
             await tool.DoAsync(
-                $"restore --from {backup.File} --label {cluster.History}",
+                $"restore --from {backup.File} --label {cluster.History} --as production",
                 offline: node,
                 isDone: result => Task.FromResult(result.Output.Contains("is not empty", StringComparison.Ordinal)));
         }

@@ -162,6 +162,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         if (RestoreUntil is not null)
         {
             (builder.Configuration["Raft:RestoreUntil"], builder.Configuration["Raft:RestoreFrom"]) = (RestoreUntil, cluster.Folder!.Root);
+            builder.Configuration["Raft:RestoreAs"] = "production";
         }
 
         if (cluster.Plan.Setup.HasFlag(Setup.OneCall))
