@@ -85,7 +85,10 @@ public sealed class RaftNodeOptions
     /// <summary>The backup folder or file for <see cref="RestoreUntil"/>; null for <see cref="BackupPath"/>.</summary>
     public string? RestoreFrom { get; set; }
 
-    /// <summary>What the cluster that <see cref="RestoreUntil"/> creates is for. See docs/operations/backup.md.</summary>
+    /// <summary>
+    /// What a restored cluster is for: <c>production</c>, <c>rehearsal</c> or <c>rehearsal-with-jobs</c>. Only a node that restores its own
+    /// backups at its own address needs none. See docs/operations/backup.md.
+    /// </summary>
     public string? RestoreAs { get; set; }
 
     /// <summary>The address to listen on, when it is not the host of this node in <see cref="Nodes"/>, for instance <c>0.0.0.0</c> in a container.</summary>

@@ -72,6 +72,7 @@ public sealed class RaftSettings
         MinFreeDiskSpace = root.Text("min-free-disk-space") == "auto" ? null : root.Size("min-free-disk-space", 0, 1L << 50, true);
         Backup = BackupSettings.Read(merged.GetConfig("backup"));
         Restore = RestoreSettings.Read(merged.GetConfig("backup"), Backup);
+        RestoreAs = RestoreAs.Read(merged.GetConfig("backup"));
         PublishCommits = root.Switch("publish-commits");
         BalanceLeaders = root.Switch("balance-leaders");
         CalendarClock = root.Text("clock").ToLowerInvariant() switch
@@ -171,6 +172,9 @@ public sealed class RaftSettings
 
     /// <summary>Null while <c>backup.restore-until</c> is empty.</summary>
     internal RestoreSettings? Restore { get; }
+
+    /// <summary><c>backup.restore-as</c>.</summary>
+    internal RestoreAs RestoreAs { get; }
 
     /// <summary><c>finalize</c>: true for <c>manual</c>.</summary>
     internal bool HoldsFinalization { get; }

@@ -48,7 +48,7 @@ public sealed partial class RaftStreams : IExtension
     private readonly StreamDatabases _databases;
     private readonly NodeAdmission _admission;
     private readonly RolloutWatch _rollout;
-    private readonly CopyMarker? _copy;
+    private readonly CopyState _copy;
     private readonly TaskCompletionSource _supervisorEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _stopping;
     private volatile bool _isShuttingDown;
@@ -84,7 +84,6 @@ public sealed partial class RaftStreams : IExtension
             }
 
             _nodeId = Settings.NodeId.Value;
-            _copy = ExtensionSetup.FindCopy(Settings, _log);
             _databases = new StreamDatabases(system, Settings);
             _admission = new NodeAdmission(this, _databases.StoredData, _log);
             Environment = new NodeEnvironment(
@@ -100,8 +99,10 @@ public sealed partial class RaftStreams : IExtension
                 Absent = system.Settings.Setup.Get<AbsentStreams>().GetOrElse(new()),
                 Journal = new(() => JournalAccesses.Of(system, Settings, _databases.JournalPlugin)),
             };
+            _copy = CopyState.Of(system);
+            _copy.Load(Settings, Environment.StateDirectory);
             MigrationHolds.Of(system).Load(Environment.StateDirectory);
-            if (Settings.Restore is { } restore && !IsCopy)
+            if (Settings.Restore is { } restore && !_copy.IsAlone)
             {
                 RunningRestores.Of(system).Require(new ConfiguredRestore(system, Environment, restore).RunAsync);
             }
@@ -111,7 +112,7 @@ public sealed partial class RaftStreams : IExtension
             Builds = LocalBuilds.Of(system);
             (Backups, States, Purges) = (new BackupRequests(system, this), new StateCalls(this), new PurgeRequests(this));
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
-            ContinuousBackup = Settings.Backup is { } backup && !IsCopy ? new ContinuousBackup(this, backup) : null;
+            ContinuousBackup = Settings.Backup is { } backup && !_copy.IsMarked ? new ContinuousBackup(this, backup) : null;
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment, operations), "raft");
             _transport.Start(Supervisor);
             CoordinatedShutdown shutdown = CoordinatedShutdown.Get(system);
@@ -143,10 +144,11 @@ public sealed partial class RaftStreams : IExtension
     public NodeId NodeId => new(Volatile.Read(ref _nodeId));
 
     /// <summary>
-    /// True if this node's data was restored with <c>raftactors restore --copy</c>. Timers, durable readers, leader services and locks do
-    /// not run then. Check it in your own background services before they act on the world. See docs/reference/copies.md.
+    /// True if this node's data was restored with <c>raftactors restore --copy</c>, or as a rehearsal without jobs. Timers, durable
+    /// readers, leader services and locks do not run then. Check it in your own background services each time before they act on the
+    /// world. See docs/reference/copies.md.
     /// </summary>
-    public bool IsCopy => _copy is not null;
+    public bool IsCopy => _copy.RunsNoJobs;
 
     /// <summary>The streams that have been started and not stopped, including failed ones.</summary>
     public IReadOnlyList<StreamId> Streams => [.. _streams.Keys.Order()];
@@ -176,7 +178,7 @@ public sealed partial class RaftStreams : IExtension
             throw new StreamStartException(definition.Id, "the node is shutting down");
         }
 
-        definition = _copy?.Confine(definition) ?? definition;
+        definition = _copy.Confine(definition);
         Environment.Catalogs.CheckRange(definition.Id, definition.Label, definition.Catalog);
         StreamSettings settings = Check(definition);
         if (!_isFilterChecked)
