@@ -86,9 +86,12 @@ public sealed class RehearsalSpec
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => RaftLocks.Get(rehearsal.Hosts.System(1)).AcquireAsync("report"));
         Assert.Contains("rehearsal", refusal.Message, StringComparison.Ordinal);
         string nodes = string.Join(',', rehearsal.Hosts.Founders.Select(rehearsal.Hosts.Address));
-        string status = (await rehearsal.Hosts.RunToolAsync("status", "--nodes", nodes, "--table")).Output;
+        string status = (await rehearsal.Hosts.RunToolAsync("status", "--nodes", nodes, "--json")).Output;
         Assert.Contains(Health, status, StringComparison.Ordinal);
         Assert.DoesNotContain("Problem:", status, StringComparison.Ordinal);
+        rehearsal.Hosts.System(1).GetRaftStream(Main).Link.Status.RestoreWarning = "another warning";
+        await AllSayAsync(rehearsal, Health);
+        Assert.Contains("another warning. Also, ", (await rehearsal.HealthAsync(1)).Description, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -119,13 +122,15 @@ public sealed class RehearsalSpec
         await hosts.StartAsync(2);
         await hosts.StartAsync(4);
         Expect(await hosts.RunToolAsync("nodes", "add", "--node", hosts.Address(1), "--new", $"4={hosts.Address(4)}"), 0);
+        await WaitAsync(30);
         await AllSayAsync(rehearsal, Health);
         foreach (int node in (int[])[2, 4])
         {
             RaftStream member = hosts.System(node).GetRaftStream(Main);
             await Poll.UntilAsync(async () =>
             {
-                await member.TriggerElectionAsync();
+                int leader = (int)(await member.GetStatusAsync()).Leader.Value;
+                await hosts.System(leader).GetRaftStream(Main).TransferLeadershipAsync(member.NodeId);
                 await WaitAsync(2);
                 return (await member.GetStatusAsync()).Role == Role.Leader;
             });
@@ -330,7 +335,8 @@ public sealed class RehearsalSpec
     private static Task AllSayAsync(BackedUpBank bank, string health) => Task.WhenAll(bank.Hosts.Running.Select(node => Poll.UntilAsync(
         async () => Describe(await bank.HealthAsync(node)),
         said => said.StartsWith($"{HealthStatus.Degraded}", StringComparison.Ordinal)
-            && said.Contains($"stream {Main}: this cluster {health}", StringComparison.Ordinal))));
+            && said.Split("; stream ").Any(part => part.Contains($"{Main}: ", StringComparison.Ordinal)
+                && part.Contains(health, StringComparison.Ordinal)))));
 
     private static string Describe(HealthReportEntry health) => $"{health.Status}: {health.Description}";
 

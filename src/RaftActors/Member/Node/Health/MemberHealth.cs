@@ -29,7 +29,6 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.Uncompared(),
         member => member.NotBackedUp(),
         member => member.RestoredWithOtherSqlite(),
-        member => member.InCopy(),
     ];
 
     private StreamHealth _logged = StreamHealth.Healthy;
@@ -73,11 +72,13 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         {
             if (condition(this) is { } found)
             {
-                return found;
+                // Another warning must not hide that the node is no production.
+                Finding? mark = found.Health == StreamHealth.Degraded ? InCopy() : null;
+                return mark is null ? found : (found.Health, $"{found.Why}. Also, {mark.Value.Why}");
             }
         }
 
-        return (StreamHealth.Healthy, null);
+        return InCopy() ?? (StreamHealth.Healthy, null);
     }
 
     /// <summary>
