@@ -112,10 +112,13 @@ internal sealed class FolderIndex
     /// </summary>
     public static string Describe(IEnumerable<History> histories) => string.Concat(histories.Select(static history =>
         $"\n  {history.Name}: {(history.IsRestored ? "restored" : "founded")}, {history.Streams.Length} streams, "
-        + string.Join(", at ", [Moments.Text(history.Periods(new())), .. AddressesOf(history)])));
+        + Moments.Text(history.Periods(new())) + AddressesOf(history)));
 
-    private static IEnumerable<string> AddressesOf(History history) =>
-        history.Nodes.Select(static node => node.Address ?? "").Where(static address => address.Length > 0).Distinct();
+    private static string AddressesOf(History history)
+    {
+        string[] addresses = [.. history.Nodes.Select(static node => node.Address ?? "").Where(static text => text.Length > 0).Distinct()];
+        return addresses is [] ? "" : $", at {string.Join(", ", addresses)}";
+    }
 
     /// <summary>
     /// True if <paramref name="next"/> was restored after <paramref name="old"/> began, and may have tested that one's backups instead of
@@ -133,7 +136,7 @@ internal sealed class FolderIndex
 
         // In a restore from node to node, the clusters overlap too. But each old node stops before the new one with its ID starts.
         bool HasMadeWay(NodeFiles node) =>
-            next.Nodes.Where(other => other.Id == node.Id).Min(other => (long?)other.Started) > node.LastTime;
+            next.Nodes.Where(other => other.Id == node.Id).Min(other => (long?)other.Started) >= node.LastTime;
     }
 
     /// <summary>
