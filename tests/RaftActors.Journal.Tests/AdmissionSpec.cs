@@ -191,6 +191,24 @@ public sealed class AdmissionSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_restore_that_has_stayed_in_the_settings_must_not_fill_a_new_disk()
+    {
+        await FoundAsync();
+        string file = _cluster.Folder.File("orders.backup");
+        await (await StartAsync()).WriteAsync(new byte[1]);
+        await RaftBackup.WriteAsync(_cluster.System(1), file);
+        await _cluster.StopAsync(1);
+        string restore = $$"""
+            raft-actors.backup { restore-until = "2020-01-01T00:00:00Z", restore-from = {{TestHocon.Quote(file)}}, restore-as = production }
+            """;
+        await WriteAndStopAsync(await StartAsync(restore));
+
+        TemporaryFolder.Delete(_cluster.DataOf(1));
+
+        await MustNotServeAsync(await StartAsync(restore), "has had data in");
+    }
+
+    [Fact]
     public async Task New_nodes_must_wait_for_the_node_that_has_the_data()
     {
         await FoundAsync();

@@ -78,9 +78,9 @@ internal sealed class BackedUpBank : IAsyncDisposable
     /// <summary>For the nodes that start from now on, in place of <see cref="Folder"/>.</summary>
     public string? BackupPath { get; set; }
 
-    public bool WaitsForAll { get; init; }
+    public bool WaitsForAll { get; init; } = true;
 
-    public bool Heals { get; init; }
+    public bool Heals { get; init; } = true;
 
     public bool HasLocks { get; init; }
 

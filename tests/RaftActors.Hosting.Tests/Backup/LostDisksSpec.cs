@@ -65,11 +65,16 @@ public sealed class LostDisksSpec
         Directory.Delete(Path.Combine(bank.Folder, "1"), recursive: true);
         Directory.Delete(Path.Combine(bank.Folder, "2"), recursive: true);
 
-        await AssertRefusesAsync(bank);
+        await RestartAsync(bank);
+        await WaitAsync(15);
+        Assert.Matches(Advice, (await bank.HealthAsync(3)).Description);
         await bank.Hosts.StopAsync(3);
         await WaitAsync(10);
 
-        Assert.Matches($"node 3 has no data.*{Advice}", (await bank.HealthAsync(1)).Description);
+        HealthReportEntry health = await bank.HealthAsync(1);
+        Assert.Equal(HealthStatus.Unhealthy, health.Status);
+        Assert.Matches("node 3 has signs of earlier data.*Raft:RestoreUntil", health.Description);
+        Assert.True((await Assert.ThrowsAsync<ProposalFailedException>(() => bank.ProposeAsync(1))).IsCertainlyNotApplied);
         await RestoreInPlaceAsync(bank.Hosts, bank.Folder);
         await bank.StartAsync();
         Assert.Equal(5, await bank.BalanceAsync());
@@ -146,7 +151,7 @@ public sealed class LostDisksSpec
     [Fact]
     public async Task A_late_founder_and_a_replaced_disk_must_take_part_even_in_founding_a_new_stream()
     {
-        await using BackedUpBank bank = new() { Heals = true, AddCatalog = _ => { } };
+        await using BackedUpBank bank = new() { WaitsForAll = false, AddCatalog = _ => { } };
         await Task.WhenAll(bank.Hosts.StartAsync(1), bank.Hosts.StartAsync(2));
         await bank.Hosts.ReadyAsync();
         await bank.DepositAsync(5);

@@ -13,7 +13,7 @@ public sealed class OldDisksSpec
     [Fact]
     public async Task No_node_must_be_told_to_empty_its_disk_and_the_newer_backups_must_be_restored()
     {
-        await using BackedUpBank bank = await new BackedUpBank { Heals = true }.StartAsync();
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
         Dictionary<int, MemoryDisk> former = [];
         foreach (int node in bank.Hosts.Founders)
         {

@@ -283,7 +283,6 @@ public sealed class RehearsalSpec
 
     private static BackedUpBank Bank(World world, int nodes = 3) => new(nodes)
     {
-        Heals = true,
         HasLocks = true,
         AddCatalog = services => services.AddSingleton(world).AddRaftCatalog<Account, Deposit>("accounts")
             .AddRaftReader<Outbox>(Main, "outbox").AddRaftLeaderService<Service>(Main).AddRaftLeaderService<Service>("accounts"),

@@ -14,7 +14,7 @@ public sealed class RestoreSettingSpec
     [Fact]
     public async Task Nodes_must_agree_on_the_moment_however_late_they_start_and_never_restore_again()
     {
-        await using BackedUpBank bank = await new BackedUpBank { Heals = true }.StartAsync();
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
         await bank.DepositAsync(2, "anna");
         (long balance, bank.RestoreUntil) = await bank.DepositAsync(30);
         await bank.DepositAsync(30, "later");

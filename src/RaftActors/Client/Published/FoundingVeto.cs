@@ -37,8 +37,8 @@ internal sealed record FoundingVeto(NodeId By, string Reason)
 
     public static FoundingVeto OfPeer(NodeId peer) => new(
         peer,
-        $"node {peer} has signs of earlier data, such as backups, so no empty stream is founded. Its health and its log name them, with "
-        + "the remedy. Follow 'raftactors status'");
+        $"node {peer} has signs of earlier data, such as backups, so no empty stream is founded. Its health and its log name them. Follow "
+        + "'raftactors status', which knows whether a node still has the data. If none has, restore a backup with Raft:RestoreUntil");
 
     public static string Remedies(string folder) =>
         "Follow 'raftactors status', which knows whether another node still has the data. If none has, set Raft:RestoreUntil on all nodes, "

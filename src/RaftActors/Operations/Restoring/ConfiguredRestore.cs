@@ -7,6 +7,7 @@ using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
+using RaftActors.Internal.Operations.Admission;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Internal.Operations.Continuous;
@@ -53,13 +54,21 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
             CopyMarker.DirectoryKey, null, $"must be set for {RestoreSettings.UntilKey}, so that the node remembers its restore");
 
     /// <summary>
-    /// This node's ID and the addresses of its cluster, as they are left in the backup folder after a restore. The receipt outlives the
-    /// node's disk, and keeps the same restore from being run again.
+    /// This node's ID and the addresses of its cluster, as they are noted after a restore. The receipt outlives the node's disk, and keeps
+    /// the same restore from being run again.
     /// </summary>
     private RestoreReceipt Receipt => new(Settings.NodeId.Value, Settings.Nodes.ToDictionary(n => n.Key.Value, n => n.Value))
     {
         Rehearsal = Settings.RestoreAs.Purpose == RestorePurpose.Rehearsal,
     };
+
+    /// <summary>
+    /// Where the <see cref="Receipt"/> outlives the node's disk: in its backup folder, or else beside the host's record. Null if there is
+    /// neither, and for a rehearsal without a backup folder, which may well be repeated.
+    /// </summary>
+    private string? ReceiptFolder => Settings.Backup?.Folder ?? (Receipt.Rehearsal
+        ? null
+        : Path.GetDirectoryName(HostRecord.Of(system.Settings.Config, Settings, RunModes.Of(system, Settings))?.FilePath));
 
     /// <summary>
     /// Restores the node to the configured moment, unless there is a reason against it, which is logged. In both cases the moment is
@@ -110,7 +119,7 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
 
     /// <summary>
     /// Explains why this start must not restore the configured moment: it is done already, the node joins a running cluster, or a receipt
-    /// in the backup folder forbids it. Null if the restore is to run, which an interrupted one always is.
+    /// forbids it. Null if the restore is to run, which an interrupted one always is.
     /// </summary>
     private string? WhyNotRestore(RestoreRecord record)
     {
@@ -129,7 +138,7 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
             return "it joins a running cluster";
         }
 
-        return Settings.Backup is { } backup ? Receipt.WhyNotAgain(backup.Folder, restore.Until) : null;
+        return ReceiptFolder is { } folder ? Receipt.WhyNotAgain(folder, restore.Until) : null;
     }
 
     /// <summary>
@@ -261,16 +270,14 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
         }
     }
 
-    /// <summary>
-    /// Leaves the <see cref="Receipt"/> of this restore in the node's backup folder, if it has one. A failure is only logged.
-    /// </summary>
+    /// <summary>Leaves the <see cref="Receipt"/> of this restore in its folder, if there is one. A failure is only logged.</summary>
     private void WriteReceipt()
     {
         try
         {
-            if (Settings.Backup is { } backup)
+            if (ReceiptFolder is { } folder)
             {
-                Receipt.Write(backup.Folder, restore.Until);
+                Receipt.Write(folder, restore.Until);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -6,8 +6,8 @@ using RaftActors.Internal.Operations.Continuous;
 namespace RaftActors.Internal.Operations.Restoring;
 
 /// <summary>
-/// A node's note in its backup folder that it has done a <see cref="ConfiguredRestore"/>. It outlasts the node's disk, so that a setting
-/// which has stayed does not fill an empty disk with that old moment. The methods block.
+/// A node's note, in its backup folder or on its host, that it has done a <see cref="ConfiguredRestore"/>. It outlasts the node's disk, so
+/// that a setting which has stayed does not fill an empty disk with that old moment. The methods block.
 /// </summary>
 /// <param name="Node">The node.</param>
 /// <param name="Nodes">The restored cluster: the address of each node.</param>
