@@ -270,6 +270,18 @@ public sealed partial class RaftCore
     public bool HasLostJournal => _state.Loss.IsRefused;
 
     /// <summary>
+    /// True while this member is known to lack entries that it has acknowledged (<see cref="RaftOptions.Forgotten"/>). It neither votes nor
+    /// campaigns until it has caught up with a leader.
+    /// </summary>
+    public bool HasForgottenEntries => _state.Forgotten.Applies;
+
+    /// <summary>
+    /// The commit index at which this member, since its start, first had everything that another leader had committed; 0 until then.
+    /// Whatever its disk lacked up to there has been replaced.
+    /// </summary>
+    public LogIndex CaughtUpAt => _state.Forgotten.CaughtUpAt;
+
+    /// <summary>
     /// A text for operators that names the members being healed (added again after they lost their disk) and, on the leader, what the
     /// healing waits for; null if there are none.
     /// </summary>

@@ -248,6 +248,24 @@ public sealed record RaftOptions
     public bool FoundsInEpoch { get; init; }
 
     /// <summary>
+    /// True if this member campaigns in <see cref="EpochTerm"/> whatever its log holds. An operator has given up the end of the history, so
+    /// its terms and indexes must not be used again.
+    /// </summary>
+    public bool BeginsEpoch { get; init; }
+
+    /// <summary>
+    /// A committed entry that this member had on its disk and has lost, as a record outside that disk proves; zero if none is known. Its
+    /// term may be 0 for unknown. The member neither votes, campaigns nor founds the stream until it has caught up with a leader.
+    /// </summary>
+    public EntryId Forgotten { get; init; }
+
+    /// <summary>
+    /// An index that is committed according to a record outside this member's disk, whether or not the member ever had it; 0 if none is
+    /// known. The member helps to elect no leader whose log ends before it, itself included.
+    /// </summary>
+    public LogIndex KnownCommitted { get; init; }
+
+    /// <summary>
     /// How long a voter with a higher <see cref="Member.Priority"/> than the leader's must have been up to date before the leader transfers
     /// leadership to it; zero: never.
     /// </summary>

@@ -14,7 +14,7 @@ public abstract partial record Effect
 
     /// <summary>
     /// A member lacks entries that it has acknowledged to this leader: its disk was restored to an earlier state. They do not count any
-    /// more, and this leader stops replicating to it.
+    /// more, and this leader sends them again.
     /// </summary>
     /// <param name="Member">The member.</param>
     /// <param name="Acknowledged">How far it had acknowledged the log.</param>

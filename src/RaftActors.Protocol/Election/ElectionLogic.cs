@@ -634,11 +634,15 @@ internal sealed class ElectionLogic
         && (IsFirstStart || _state.Options.ManualElection);
 
     /// <summary>
-    /// True if this member may become a candidate: the membership lets it lead, it is neither removed nor still joining, and its log
-    /// reaches the highest commit index that it has heard of.
+    /// True if this member may become a candidate: the membership lets it lead, and it <see cref="IsEstablished"/>.
     /// </summary>
-    private bool IsEligible =>
-        _state.MayCampaign && !_state.WasRemoved && !_state.IsJoining && _state.Log.Last.Index >= _state.KnownCommitted;
+    private bool IsEligible => _state.MayCampaign && IsEstablished;
+
+    /// <summary>
+    /// True if this member is neither removed nor still joining, and its log reaches the highest commit index that it has heard of. No
+    /// voter of any kind campaigns otherwise.
+    /// </summary>
+    private bool IsEstablished => !_state.WasRemoved && !_state.IsJoining && _state.Log.Last.Index >= _state.KnownCommitted;
 
     /// <summary>
     /// True if this follower may campaign at once after refusing a candidate for its outdated log, instead of waiting for its own timer. It
@@ -660,7 +664,7 @@ internal sealed class ElectionLogic
                 return TurnsToWait() == 0 || !CanServe || _failover.IsAfterCrash;
             }
 
-            return _failover.IsActive && _state is { IsLogOnlyVoter: true, WasRemoved: false, IsJoining: false };
+            return _failover.IsActive && _state.IsLogOnlyVoter && IsEstablished;
         }
     }
 
@@ -674,7 +678,7 @@ internal sealed class ElectionLogic
         get
         {
             bool isVoterThatCannotServe = _state.IsLogOnlyVoter || (IsEligible && !CanServe);
-            if (!isVoterThatCannotServe || _state.WasRemoved || _state.IsJoining || _state.Options.ManualElection)
+            if (!isVoterThatCannotServe || !IsEstablished || _state.Options.ManualElection)
             {
                 return false;
             }

@@ -150,7 +150,7 @@ internal sealed class DiskHealing(RaftState state, LeaderReplication replication
     }
 
     private string? WhyUnhealthy(Leadership leadership, PeerProgress voter, OtherDisk disk) =>
-        voter.HasLostEntries || HasFormerDisk(voter) ? "runs on an old disk"
+        HasFormerDisk(voter) ? "runs on an old disk"
         : voter.IsAnotherIncarnation || !state.IsHeard(voter) || voter.AnsweredToken < disk.NextToken ? "does not answer"
         : voter.Flow.Fitness == Fitness.Stopped ? "has a stopped state machine, or is shutting down"
         : voter.Flow.IsDiskFull ? "has a full disk"

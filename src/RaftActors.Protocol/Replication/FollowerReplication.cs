@@ -60,6 +60,7 @@ internal sealed partial class FollowerReplication
 
 #endif
         _state.AdvanceCommit(LogIndex.Min(message.Commit, message.LastIndex));
+        _state.Forgotten.OnAppendAccepted();
         if (message.Quiesces && IsReadyToQuiesce(message))
         {
             _state.Clock.Stop();

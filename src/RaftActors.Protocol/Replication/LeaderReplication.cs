@@ -503,10 +503,7 @@ internal sealed class LeaderReplication
     private LogIndex QuorumDurableIndex(QuorumKind kind) =>
         new(JointQuorum.HighestReached(_state.Membership, kind, _state, static (state, voter) => DurableIndexOf(state, voter).Value));
 
-    /// <summary>
-    /// Returns how far a voter counts towards a commit: the leader's own durable index, or a peer's match index. A peer that has lost
-    /// entries which it had acknowledged counts as 0.
-    /// </summary>
+    /// <summary>Returns how far a voter counts towards a commit: the leader's own durable index, or a peer's match index.</summary>
     private static LogIndex DurableIndexOf(RaftState state, NodeId voter)
     {
 #if RAFT_MUTANTS
@@ -521,7 +518,7 @@ internal sealed class LeaderReplication
             return state.Log.DurableIndex;
         }
 
-        return state.Leadership!.Find(voter) is { HasLostEntries: false } peer ? peer.Match : LogIndex.Zero;
+        return state.Leadership!.Find(voter)?.Match ?? LogIndex.Zero;
     }
 
     /// <summary>
@@ -622,7 +619,7 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Handles a rejected append: the logs do not match where the leader assumed, so it probes further back (Raft paper section 5.3). It
-    /// never goes back before the peer's match index. A peer that rejects what it has acknowledged has lost data, and is reported.
+    /// never goes back before the peer's match index. A peer that rejects what it has acknowledged may have lost data.
     /// </summary>
     private void OnRefused(Leadership leadership, PeerProgress peer, AppendEntriesReply reply)
     {
@@ -631,7 +628,7 @@ internal sealed class LeaderReplication
         peer.BecomeProbing(next, leadership.NextToken);
         if (isStuck)
         {
-            OnAcknowledgedEntriesRefused(peer, reply);
+            OnAcknowledgedEntriesRefused(leadership, peer, reply);
             return;
         }
 
@@ -639,21 +636,29 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Handles a peer that rejects entries which it has acknowledged, and reports it once it is certain that its disk has lost them.
-    /// Replicating them again would hide that it may also have lost a vote, so the peer is only probed again with each heartbeat.
+    /// Handles a peer that rejects entries which it has acknowledged. Once it is certain that its disk has lost them, the leader reports
+    /// that, stops counting those acknowledgements, and replicates to the peer like to one whose log it does not know. Every append tells
+    /// the peer the commit index, so it helps to elect no leader that lacks the committed entries meanwhile.
     /// </summary>
-    private void OnAcknowledgedEntriesRefused(PeerProgress peer, AppendEntriesReply reply)
+    private void OnAcknowledgedEntriesRefused(Leadership leadership, PeerProgress peer, AppendEntriesReply reply)
     {
         peer.PauseProbes();
-        if (reply.CurrentIndex >= peer.Match)
+
+        // An old copy of a disk has a shorter log, or one that still ends with entries which a later leader has replaced.
+        bool showsLoss = reply.CurrentIndex < peer.Match || (peer.Match > LogIndex.Zero && reply.ConflictHint.Term > Term.Zero);
+
+        // A removed peer may answer from an empty disk, which must not get the entries of its former tenure.
+        if (!showsLoss || peer.IsLeaving)
         {
             return;
         }
 
-        bool hasBecomeCertain = peer.CountLossReport();
-        if (hasBecomeCertain)
+        bool isCertain = peer.CountLossReport();
+        if (isCertain)
         {
             _state.Emit(new Effect.AcknowledgementForgotten(peer.Id, peer.Match, reply.CurrentIndex));
+            peer.ForgetAcknowledgements(leadership.NextToken);
+            OnRefused(leadership, peer, reply);
         }
     }
 

@@ -13,7 +13,7 @@ namespace RaftActors.Protocol;
 ///                                              unreachable, not sent: Probing
 /// </code>
 /// Probing sends one append and waits for its answer or the next heartbeat. Replicating moves <see cref="Next"/> on as it
-/// sends. <see cref="Match"/> is what the peer has promised to have on disk and only ever rises.
+/// sends. <see cref="Match"/> is what the peer has promised to have on disk. It falls only if the peer's disk has lost that.
 /// </remarks>
 internal sealed class PeerProgress
 {
@@ -64,7 +64,7 @@ internal sealed class PeerProgress
 
     /// <summary>
     /// The highest index up to which the peer's log is known to match the leader's and to be on disk (Raft paper, figure 2: matchIndex). It
-    /// never falls.
+    /// falls only by <see cref="ForgetAcknowledgements"/>.
     /// </summary>
     public LogIndex Match { get; private set; }
 
@@ -167,9 +167,9 @@ internal sealed class PeerProgress
 
     /// <summary>
     /// The token (sequence number) of the first message that this progress covers. Replies to earlier ones date from before the peer was
-    /// removed and added again, and are ignored.
+    /// removed and added again, or lost entries, and are ignored.
     /// </summary>
-    public ulong FirstToken { get; }
+    public ulong FirstToken { get; private set; }
 
     /// <summary>
     /// True if the peer answers with another incarnation ID than the recorded one, which means that it has lost its journal
@@ -184,20 +184,26 @@ internal sealed class PeerProgress
     public OtherDisk? OtherDisk { get; set; }
 
     /// <summary>
-    /// True if the peer has rejected entries that it had acknowledged twice in a row: its disk was restored from an old copy, or has lost
-    /// data. Its match index does not count for commits until it has those entries again.
-    /// </summary>
-    public bool HasLostEntries => _lossReports >= 2;
-
-    /// <summary>
     /// Counts a rejection of entries that the peer had acknowledged. The first may be a delayed reply. The second answers a message that
     /// was sent afterwards, and proves that the peer has lost them.
     /// </summary>
-    /// <returns>True only for the second rejection in a row, so that the loss is reported once.</returns>
+    /// <returns>True for the second rejection in a row.</returns>
     public bool CountLossReport()
     {
         _lossReports++;
         return _lossReports == 2;
+    }
+
+    /// <summary>
+    /// Discards what the peer has acknowledged, because its disk has lost entries. Late replies to messages before
+    /// <paramref name="nextToken"/> may come from the former disk, and no longer count.
+    /// </summary>
+    public void ForgetAcknowledgements(ulong nextToken)
+    {
+        Match = LogIndex.Zero;
+        CommitSent = LogIndex.Zero;
+        FirstToken = nextToken;
+        _lossReports = 0;
     }
 
     /// <summary>

@@ -35,12 +35,13 @@ internal sealed partial class RaftState
     /// </summary>
     public RaftState(RaftOptions options)
     {
-        Options = options;
+        Options = options.Forgotten == EntryId.Zero ? options : options with { VetoesFounding = true };
         Configured = options.Membership;
         Memberships = new MembershipHistory(options.Membership);
         Log = new RaftLog(options.MaxLogBytesInMemory, options.MaxLogEntriesInMemory, options.SpareLogBytesInMemory);
         Reads = new EntryReads(this);
         Loss = new JournalLoss(this);
+        Forgotten = new ForgottenEntries(this);
         Applying = new ApplyQueue(options);
         Timers = new Timers(Effects);
         Quiescence = new Quiescence(Effects);
@@ -84,6 +85,9 @@ internal sealed partial class RaftState
     /// <summary>What peers have reported about this member having lost its journal.</summary>
     public JournalLoss Loss { get; }
 
+    /// <summary>Whether this member runs on an old copy of its disk, and has yet to catch up.</summary>
+    public ForgottenEntries Forgotten { get; }
+
     /// <summary>The membership in force: the last one in the log, committed or not.</summary>
     public StreamMembership Membership => Memberships.Current;
 
@@ -101,7 +105,7 @@ internal sealed partial class RaftState
     {
         get
         {
-            bool beginsEpoch = Epochs.IsDue(Term, Log.Last) || (Options.FoundsInEpoch && Log.Last == EntryId.Zero);
+            bool beginsEpoch = Options.BeginsEpoch || Epochs.IsDue(Term, Log.Last) || (Options.FoundsInEpoch && Log.Last == EntryId.Zero);
             return beginsEpoch && Options.EpochTerm > Term ? Options.EpochTerm : Term.Next;
         }
     }
@@ -207,12 +211,14 @@ internal sealed partial class RaftState
     /// </summary>
     /// <remarks>
     /// The cases are, in order: it knows no membership; its log has not reached the start of a forced recovery; peers report that it lost
-    /// its journal; its log has not reached the entry that added it; it would vote before the stream's founding is stored.
+    /// its journal; it runs on an old copy of its disk; its log has not reached the entry that added it; it would vote before the stream's
+    /// founding is stored.
     /// </remarks>
     public bool IsJoining =>
         Membership.Members.IsEmpty
         || Log.Last.Term < Since
         || Loss.Applies
+        || Forgotten.Applies
         || IsBeforeItsTenure
         || WouldVoteUnfounded;
 
@@ -362,6 +368,7 @@ internal sealed partial class RaftState
         AppliedIndex = DeliveredIndex;
         _lastIndexAtStart = Log.Last.Index;
         CommitIndex = LogIndex.Max(LogIndex.Max(snapshot, DeliveredIndex), _recoveredCommit);
+        Forgotten.OnReplayed();
     }
 
     /// <summary>
@@ -556,6 +563,7 @@ internal sealed partial class RaftState
         {
             // A forced recovery gives up the committed entries that the survivors lack.
             KnownCommitted = LogIndex.Zero;
+            Forgotten.OnNewGeneration();
         }
 
         Term = state.Term;

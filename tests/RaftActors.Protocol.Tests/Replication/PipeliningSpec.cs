@@ -247,17 +247,26 @@ public sealed class PipeliningSpec
         Assert.Equal(1, Peer(leader, 2).Match.Value);
     }
 
-    [Fact] // A peer that refuses what it has acknowledged has lost data. It is asked again at heartbeats, and not fed.
-    public void A_peer_that_forgot_what_it_acknowledged_is_not_fed_again()
+    [Fact] // The first refusal may be a late one. The second answers a message that was sent after it.
+    public void A_peer_that_forgot_what_it_acknowledged_is_sent_it_again_after_its_second_refusal()
     {
         CoreDriver leader = LeadingInSync(Small);
-        for (int i = 0; i < 5; i++)
+        Refuse();
+        Assert.Empty(leader.Sent<AppendEntries>());
+        Assert.Equal(1, Peer(leader, 2).Match.Value);
+
+        Refuse();
+
+        Assert.Single(leader.Effects.OfType<Effect.AcknowledgementForgotten>());
+        Assert.Equal(1, Assert.Single(leader.Sent<AppendEntries>()).Message.Batches[0].FirstIndex.Value);
+        Assert.Equal(0, Peer(leader, 2).Match.Value);
+        leader.Acknowledge(2, 1);
+        Assert.Equal((PeerState.Replicating, 1L), (Peer(leader, 2).State, Peer(leader, 2).Match.Value));
+
+        void Refuse()
         {
             leader.Elapse(RaftTimer.Heartbeat);
             leader.Receive(2, new AppendEntriesReply(new Term(1), leader.LastTokenTo(2), false, LogIndex.Zero));
-            Assert.Empty(leader.Sent<AppendEntries>());
         }
-
-        Assert.Equal((PeerState.Probing, 1L), (Peer(leader, 2).State, Peer(leader, 2).Match.Value));
     }
 }

@@ -47,7 +47,7 @@ public sealed class DiskStatesSpec
     }
 
     [Fact]
-    public void An_old_copy_of_a_disk_must_be_told_by_the_member_that_has_it()
+    public void An_old_copy_of_a_disk_must_be_reported_and_filled_by_the_same_leader()
     {
         using LocalCluster cluster = Running(73, out NodeId leader, out NodeId old);
         DiskCopy copy = cluster.CopyDisk(old);
@@ -55,12 +55,11 @@ public sealed class DiskStatesSpec
         cluster.AssertAllAppliedEqual();
         cluster.PutBackDisk(copy);
         cluster.Restart(old);
-        StreamStatus status = Until(cluster, old, s => s.Health == StreamHealth.Failed);
-        Assert.False(status.IsReady);
-        Tells(cluster, status, "restored from an old copy of its disk");
-        Assert.Contains("an old copy of its disk", Assert.IsType<ReadFailed>(cluster.Query(old, default)).Reason, StringComparison.Ordinal);
+        Until(cluster, old, s => s.IsReady);
+        Assert.Contains(cluster.Trace.Lines, line => line.Contains("restored from an old copy of its disk", StringComparison.Ordinal));
         Assert.Equal(leader, cluster.WaitForLeader());
-        ComesBack(cluster, old);
+        cluster.AssertAllAppliedEqual();
+        cluster.AssertNoAcknowledgedWriteLost();
     }
 
     private static LocalCluster New(ulong seed) => new(new LocalClusterOptions { Seed = seed, StateMachine = _ => new ListStateMachine() });

@@ -172,8 +172,7 @@ internal static class LogLines
         Effect.AcknowledgementForgotten forgotten) =>
         log.Event(31).Error(
             "Stream {Stream} node {Node}: node {Member} had acknowledged entries up to {Acknowledged}, but its log now ends at {Last}: "
-            + "it was restored from an old copy of its disk, or lost part of its data. It no longer counts towards the quorum. "
-            + "Follow 'raftactors status'",
+            + "it was restored from an old copy of its disk, or lost part of its data. This leader sends it those entries again",
             stream, node, forgotten.Member, forgotten.Acknowledged, forgotten.Last);
 
     public static void JournalWasLost(ILoggingAdapter log, StreamId stream, NodeId node, NodeId by) =>
