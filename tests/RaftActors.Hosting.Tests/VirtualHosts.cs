@@ -40,6 +40,26 @@ internal sealed class VirtualHosts(
     /// <summary>The node has this disk at its next start.</summary>
     public void Mount(int node, MemoryDisk disk) => _disks[node] = disk;
 
+    /// <summary>Takes an image of a node's disk, to <see cref="Mount"/> later.</summary>
+    public MemoryDisk ImageOf(int node)
+    {
+        MemoryDisk disk = _disks[node];
+        MemoryDisk image = new() { States = disk.States };
+        image.DetachStates();
+        Copy(disk.Events, image.Events);
+        Copy(disk.Snapshots, image.Snapshots);
+        return image;
+
+        static void Copy(Dictionary<string, MemoryDisk.Shelf> from, Dictionary<string, MemoryDisk.Shelf> to)
+        {
+            foreach ((string id, MemoryDisk.Shelf items) in from)
+            {
+                to[id] = new() { Highest = items.Highest };
+                items.ToList().ForEach(stored => to[id].Add(stored.Key, stored.Value));
+            }
+        }
+    }
+
     /// <summary>Runs the <c>raftactors</c> program on a machine of its own.</summary>
     public Task<(int Code, string Output)> RunToolAsync(params string[] arguments) => RunToolAsync(NewOutsider(), ToolHocon, arguments);
 

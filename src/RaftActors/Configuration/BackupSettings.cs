@@ -7,7 +7,15 @@ namespace RaftActors.Internal.Configuration;
 /// <param name="Retention">How far back every moment can be restored.</param>
 internal sealed record BackupSettings(string Folder, TimeSpan Retention)
 {
+    public const string AcceptLossKey = "raft-actors.backup.accept-loss-until (Raft:AcceptLossUntil)";
+
     private const string Section = "raft-actors.backup";
+
+    /// <summary>
+    /// The node serves what its disk has, even if processes that started until this date, in Unix milliseconds, have backed up more. Null
+    /// if no loss is accepted.
+    /// </summary>
+    public long? AcceptLossUntil { get; init; }
 
     /// <summary>The age at which a stream that has changed gets a new whole backup.</summary>
     public TimeSpan WholeInterval => Shorter(Retention / 4, TimeSpan.FromDays(1));
@@ -29,12 +37,14 @@ internal sealed record BackupSettings(string Folder, TimeSpan Retention)
         SettingsReader reader = new(section, Section);
         TimeSpan retention = reader.Duration("retention", TimeSpan.FromSeconds(10), TimeSpan.FromDays(3650), Allowed);
         string folder = reader.Text("directory");
+        string accepted = reader.Text("accept-loss-until");
+        long? acceptedUntil = string.IsNullOrWhiteSpace(accepted) ? null : RestoreSettings.ParseMoment(AcceptLossKey, accepted);
         return string.IsNullOrWhiteSpace(folder) ? null
             : Disk.ConfiguredPath.WhyMisread(folder) is { } misread
                 ? throw new RaftConfigurationException($"{Section}.directory", null, misread)
             : folder.Contains("://", StringComparison.Ordinal)
                 ? throw reader.Bad("directory", "must be a folder. Mount the bucket, or copy a local folder to it, for example with rclone")
-            : new(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)), retention);
+            : new(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)), retention) { AcceptLossUntil = acceptedUntil };
     }
 
     private static TimeSpan Shorter(TimeSpan a, TimeSpan b) => a < b ? a : b;

@@ -27,16 +27,24 @@ internal sealed record RestoreSettings(long Until, string From, bool IsOwnFolder
                 UntilKey, null, "must be set too if a source of the restore is. For the newest state, give the current time");
         }
 
-        DateTimeOffset? moment = MomentText.Parse(until, Days[0], out _);
-        if (moment is null || moment != MomentText.Parse(until, Days[1], out _))
-        {
-            throw new RaftConfigurationException(
-                UntilKey, until, "must be a date with a time and a zone, such as 2027-01-02T14:02:59Z or \"2027-01-02 15:02:59 +01:00\"");
-        }
-
+        long moment = ParseMoment(UntilKey, until);
         bool isOwn = string.IsNullOrWhiteSpace(from);
         string path = !isOwn ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(from))
             : backup?.Folder ?? throw new RaftConfigurationException(FromKey, null, "must name the backups, because no backup path is set");
-        return new(moment.Value.ToUnixTimeMilliseconds(), path, isOwn);
+        return new(moment, path, isOwn);
+    }
+
+    /// <summary>Parses the value of a setting that names a moment, to Unix milliseconds.</summary>
+    /// <exception cref="RaftConfigurationException">The text is no date, or does not always mean the same one.</exception>
+    public static long ParseMoment(string key, string text)
+    {
+        DateTimeOffset? moment = MomentText.Parse(text, Days[0], out _);
+        if (moment is null || moment != MomentText.Parse(text, Days[1], out _))
+        {
+            throw new RaftConfigurationException(
+                key, text, "must be a date with a time and a zone, such as 2027-01-02T14:02:59Z or \"2027-01-02 15:02:59 +01:00\"");
+        }
+
+        return moment.Value.ToUnixTimeMilliseconds();
     }
 }

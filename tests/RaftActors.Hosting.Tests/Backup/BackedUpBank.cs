@@ -29,6 +29,7 @@ internal sealed class BackedUpBank : IAsyncDisposable
             host =>
             {
                 host.Configuration["Raft:BackupPath"] = IsOn ? BackupPath ?? Path.Combine(Folder, isShared ? "" : "{NodeId}") : null;
+                host.Configuration["Raft:AcceptLossUntil"] = AcceptLossUntil;
                 host.Configuration["Raft:BackupRetention"] = retention;
                 host.Configuration["Raft:RestoreUntil"] = RestoreUntil;
                 host.Configuration["Raft:RestoreFrom"] = RestoreFrom;
@@ -59,6 +60,9 @@ internal sealed class BackedUpBank : IAsyncDisposable
 
     /// <summary>For the nodes that start from now on.</summary>
     public bool IsOn { get; set; } = true;
+
+    /// <summary>For the nodes that start from now on.</summary>
+    public string? AcceptLossUntil { get; set; }
 
     /// <inheritdoc cref="IsOn"/>
     public Action<IServiceCollection> AddCatalog { get; set; } = services => services.AddRaftCatalog<Account, Deposit>("accounts");

@@ -334,17 +334,12 @@ public sealed class PointInTimeSpec
         await using BackedUpBank bank = await new BackedUpBank(1).StartAsync();
         (long common, _) = await bank.DepositAsync(3);
         await WaitAsync(5);
-        MemoryDisk disk = bank.Hosts.MachineOf(1).Disk, old = new() { States = bank.Hosts.Folder.File("old") };
-        foreach ((string id, MemoryDisk.Shelf events) in disk.Events)
-        {
-            old.Events[id] = new() { Highest = events.Highest };
-            events.ToList().ForEach(stored => old.Events[id].Add(stored.Key, stored.Value));
-        }
-
+        MemoryDisk old = bank.Hosts.ImageOf(1);
         (long lost, string ofLost) = await bank.DepositAsync(8);
         await WaitAsync(5);
         await bank.KillAsync(losesDisks: false);
         bank.Hosts.Mount(1, old);
+        bank.AcceptLossUntil = Text(DateTimeOffset.UtcNow);
         await bank.StartAsync();
         await bank.ProposeAsync(1000);
         (_, string moment) = await bank.DepositAsync();

@@ -1,14 +1,17 @@
+using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Win32.SafeHandles;
 using RaftActors.Hosting.Tests.Backup;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Operations.Nodes;
+using RaftActors.Journal;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.WorstDay;
 
-/// <summary><c>Raft:RestoreUntil</c> with the write-ahead log on real disks that have data.</summary>
+/// <summary>Backups and <c>Raft:RestoreUntil</c> with the write-ahead log on real disks that have data.</summary>
 public sealed class OldDataSpec
 {
     private string? _until;
@@ -32,6 +35,7 @@ public sealed class OldDataSpec
             Copy(copies.File($"{node}"), hosts.DataOf(node));
         }
 
+        DateTimeOffset now = DateTimeOffset.UtcNow;
         await hosts.StartAllAsync();
         await Poll.UntilAsync(
             async () => (_until = (await DiagnoseAsync())?.Command?.Split("Raft__RestoreUntil=").ElementAtOrDefault(1)) is not null);
@@ -39,22 +43,65 @@ public sealed class OldDataSpec
 
         Assert.Equal(111, await DepositAsync(hosts, 100));
 
-        async Task<Diagnosis?> DiagnoseAsync() => ClusterDiagnosis.Of(await Task.WhenAll(hosts.Founders.Select(AskAsync)), "", default);
+        async Task<Diagnosis?> DiagnoseAsync() => ClusterDiagnosis.Of(await Task.WhenAll(hosts.Founders.Select(AskAsync)), "", now);
 
         async Task<(string, IReadOnlyList<MemberReport>?)> AskAsync(int node)
         {
             RaftStreams streams = RaftStreams.Get(hosts.System(node));
             return (hosts.Address(node), [.. (await streams.GetStatusAsync()).Select(status => NodeReports.Of(status, streams))]);
         }
+    }
 
-        static void Copy(string from, string to)
+    [Fact]
+    public async Task A_single_node_whose_log_was_repaired_with_an_accepted_loss_must_serve()
+    {
+        using TemporaryFolder shorter = new();
+        await using HostCluster hosts = NewHosts(1);
+        string log = Path.Combine(hosts.DataOf(1), "log");
+        await hosts.StartAllAsync();
+        await DepositAsync(hosts, 1);
+        await hosts.StopAllAsync();
+        Copy(hosts.DataOf(1), shorter.Path);
+        await hosts.StartAllAsync();
+        await DepositAsync(hosts, 10);
+        await hosts.StopAllAsync();
+
+        // The log ends before the second deposit, and its segment is cut short.
+        Directory.Delete(hosts.DataOf(1), recursive: true);
+        Copy(shorter.Path, hosts.DataOf(1));
+        string segment = Directory.GetFiles(log, "*.wal").Min()!;
+        File.WriteAllBytes(segment, File.ReadAllBytes(segment)[..^1]);
+        Assert.NotNull(JournalTool.Repair(log).Damage);
+        await hosts.StartAllAsync();
+
+        Assert.Equal(101, await DepositAsync(hosts, 100));
+        await RestartAsync(hosts);
+        Assert.Equal(102, await DepositAsync(hosts, 1));
+    }
+
+    [LinuxFact]
+    public async Task A_backup_folder_that_hangs_must_not_stop_a_node_that_has_its_data()
+    {
+        await using HostCluster hosts = NewHosts(1);
+        await hosts.StartAllAsync();
+        await DepositAsync(hosts, 1);
+        await hosts.StopAllAsync();
+
+        // Opening a named pipe blocks until somebody opens it for writing.
+        string pipe = Directory.GetFiles(hosts.Folder.File("backups"), "0000.raftlog", SearchOption.AllDirectories).Max()!;
+        File.Delete(pipe);
+        using Process created = Process.Start("mkfifo", [pipe]);
+        await created.WaitForExitAsync();
+        Assert.Equal(0, created.ExitCode);
+        try
         {
-            foreach (string file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
-            {
-                string target = Path.Combine(to, Path.GetRelativePath(from, file));
-                Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-                File.Copy(file, target);
-            }
+            await hosts.StartAllAsync().WaitAsync(TimeSpan.FromSeconds(30));
+            Assert.Equal(11, await DepositAsync(hosts, 10));
+        }
+        finally
+        {
+            using SafeFileHandle writer = File.OpenHandle(pipe, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+            File.Delete(pipe);
         }
     }
 
@@ -86,6 +133,16 @@ public sealed class OldDataSpec
         Assert.Equal(12, await DepositAsync(hosts, 1));
     }
 
+    private static void Copy(string from, string to)
+    {
+        foreach (string file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
+        {
+            string target = Path.Combine(to, Path.GetRelativePath(from, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+            File.Copy(file, target);
+        }
+    }
+
     private static async Task RestartAsync(HostCluster hosts)
     {
         await hosts.StopAllAsync();
@@ -98,8 +155,8 @@ public sealed class OldDataSpec
         return await hosts[1].GetRequiredService<RaftStream<Deposit>>().ProposeAsync(new Deposit(amount));
     }
 
-    private HostCluster NewHosts() => new(
-        3,
+    private HostCluster NewHosts(int nodes = 3) => new(
+        nodes,
         host =>
         {
             host.Configuration["Raft:BackupPath"] = Path.Combine(host.Configuration["Raft:DataPath"]!, "..", "backups");
@@ -110,4 +167,9 @@ public sealed class OldDataSpec
     {
         Timeouts = InProcessCluster.QuickElections,
     };
+
+    private sealed class LinuxFactAttribute : FactAttribute
+    {
+        public LinuxFactAttribute() => Skip = OperatingSystem.IsLinux() ? null : "needs the named pipes of Linux";
+    }
 }

@@ -33,6 +33,15 @@ internal readonly record struct BackupPosition
     /// </summary>
     public required LogIndex Durable { get; init; }
 
+    /// <summary>The term of the entry at <see cref="Durable"/>; zero if the log does not hold it.</summary>
+    public Term DurableTerm { get; init; }
+
+    /// <inheritdoc cref="RaftCore.HasForgottenEntries"/>
+    public bool HasForgottenEntries { get; init; }
+
+    /// <inheritdoc cref="RaftCore.CaughtUpAt"/>
+    public LogIndex CaughtUpAt { get; init; }
+
     /// <summary>The index after which the member's log begins. Earlier entries have been compacted.</summary>
     public required LogIndex Base { get; init; }
 

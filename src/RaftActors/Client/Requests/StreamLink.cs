@@ -37,6 +37,12 @@ internal sealed class StreamLink : StreamContext
     /// <summary>Called when the member's journal holds a history of its stream, at a start or after the founding. It does not block.</summary>
     public Action? OnHasData { get; init; }
 
+    /// <summary>
+    /// A function that compares the member's replayed log with what the backup folder has recorded of it. It does not block. The property
+    /// is null on a node without backups.
+    /// </summary>
+    public Func<RaftCore, Task<DiskFinding>>? CheckDisk { get; init; }
+
     /// <summary>The node's folder of continuous backups; null if it has none.</summary>
     public string? BackupFolder { get; init; }
 

@@ -13,9 +13,9 @@ internal sealed class ClusterDiagnosis
     private static readonly Func<ClusterDiagnosis, Diagnosis?>[] Rules =
     [
         static cluster => cluster.TwoHistories(),
+        static cluster => cluster.OldDisks(),
         static cluster => cluster.NoGoodDisk(),
         static cluster => cluster.NoQuorum(),
-        static cluster => cluster.OldDisks(),
         static cluster => cluster.BadDisk(),
         static cluster => cluster.StoppedStream(),
         static cluster => cluster.HeldMigration(),
@@ -131,25 +131,43 @@ internal sealed class ClusterDiagnosis
             };
     }
 
-    /// <summary>Old copies of a quorum's disks agree with each other, so only the backups show what they lack.</summary>
+    /// <summary>Members on old copies of their disks wait for entries that only the backups, or nodes that are down, still have.</summary>
     private Diagnosis? OldDisks()
     {
-        MemberReport[] old = [.. _facts.Declared.Where(static r => r.RewoundFrom is not null).DistinctBy(static r => r.NodeId)];
-        return 2 * old.Length <= _facts.Answering.Length + _facts.Silent.Length ? null : Restore(
-            Sentence($"{Outage.Nodes([.. old.Select(static r => r.NodeId).Order()])} started with less data than the backups have of them"),
-            "If that is intended, restart them to end this message. Otherwise give them their current disks.",
-            old.Max(static r => r.RewoundFrom)) with
+        MemberReport[][] streams = Array.FindAll(_facts.Streams, IsOnlyInBackups);
+        if (streams is [])
         {
-            Loses = "the writes since the nodes started on these disks.",
-        };
+            return null;
+        }
+
+        uint[] nodes = [.. streams.SelectMany(static members => members).Select(static member => member.NodeId).Distinct().Order()];
+        string problem = $"{Outage.Nodes(nodes)} started with less data than the backups have, as on an old copy of a disk. "
+            + $"No node that answers has all of {Outage.Names([.. streams.Select(static members => members[0])])}";
+        string first = _facts.Silent is [_, ..] silent
+            ? $"Start {Outage.Nodes(silent)}, and give each node its current disk."
+            : "Give each node its current disk.";
+        return Restore(Sentence(problem), first) with { Worse = $"{SetToNow("AcceptLossUntil")} on all nodes keeps the old data." };
+
+        bool IsOnlyInBackups(MemberReport[] members)
+        {
+            // If a lost quorum explains it, and no disk is known to be old, a forced recovery may be the better remedy.
+            bool hasQuorum = !Outage.WithoutQuorum.Any(stream => stream.StreamId == members[0].StreamId);
+            bool isSuspect = members.Any(MemberFaults.AwaitsEntries) || (hasQuorum && members.Any(MemberFaults.IsBehindBackups));
+
+            // Each node may have a folder of its own, and so not know what the others have saved.
+            long saved = members.Max(static member => member.BackedUpIndex);
+            return isSuspect && members.All(m => m.Leader == 0 && (MemberFaults.IsBehindBackups(m) || m.LastIndex < saved));
+        }
     }
 
-    private Diagnosis Restore(string problem, string first, DateTimeOffset? until = null) => new(problem)
+    private Diagnosis Restore(string problem, string first) => new(problem)
     {
         First = $"{first} If that data is gone, restart all nodes with this setting. They keep what they have aside:",
-        Command = string.Create(CultureInfo.InvariantCulture, $"Raft__RestoreUntil={(until?.AddSeconds(1) ?? _now).UtcDateTime:s}Z"),
+        Command = SetToNow("RestoreUntil"),
         Loses = "the writes that the backups lack: the last ten seconds, if they were working.",
     };
+
+    private string SetToNow(string option) => string.Create(CultureInfo.InvariantCulture, $"Raft__{option}={_now.UtcDateTime:s}Z");
 
     private Diagnosis? NoQuorum()
     {
@@ -200,6 +218,11 @@ internal sealed class ClusterDiagnosis
             && _facts.Silent is [])
         {
             return new(Describe(all)) { First = "Wait: the leaders heal an empty disk while the other voters are healthy." };
+        }
+
+        if (_facts.Declared.Any(report => report.NodeId == node && MemberFaults.AwaitsEntries(report)) && _facts.IsMember(node))
+        {
+            return new(Describe(all)) { First = "Wait: it gets what it lacks from the leaders, as soon as it reaches them." };
         }
 
         return !_facts.IsMember(node) ? Rejoin(Describe(all), [.. all.Where(id => !_facts.IsMember(id))]) : new(Describe(all))

@@ -18,6 +18,12 @@ internal static partial class MemberFaults
     /// <summary>The one fault of a disk for which the other members may be to blame.</summary>
     public const string Contradicts = "has a log that contradicts the leader's";
 
+    /// <summary>What a member on an old copy of its disk says about itself, if the backups have shown that to it.</summary>
+    public const string UntilCaughtUp = "neither votes nor serves until a leader has sent it those entries";
+
+    /// <summary>What a member without a leader says if other nodes have backed up more than it has. Its disk may be fine.</summary>
+    public const string BehindBackups = "waits for a leader that has the entries which the backups have";
+
     private static readonly (string Wording, string Fault)[] Disks =
     [
         ("this member is fenced", "was left out of a forced recovery"),
@@ -36,6 +42,12 @@ internal static partial class MemberFaults
 
     /// <summary>It is empty, and founds no stream because there are backups.</summary>
     public static bool AwaitsRestore(MemberReport member) => member.LastIndex == 0 && Says(member, "holds backups");
+
+    /// <summary>It runs on an old copy of its disk, and needs only a leader to catch up.</summary>
+    public static bool AwaitsEntries(MemberReport member) => Says(member, UntilCaughtUp);
+
+    /// <summary>It lacks entries that the backups have, whether or not it ever had them.</summary>
+    public static bool IsBehindBackups(MemberReport member) => AwaitsEntries(member) || Says(member, BehindBackups);
 
     /// <summary>Its cluster replaces an empty disk by itself.</summary>
     public static bool AwaitsHealing(MemberReport member) => Says(member, "A leader heals it");

@@ -78,7 +78,14 @@ internal static class BackupLogLines
 
     public static void Rewound(ILoggingAdapter log, string folder) =>
         log.Event(757).Warning(
-            "This node has less data than it had when it last wrote to {Folder}, as on an old copy of its disk. Follow 'raftactors status'",
+            "This node has less data than it had when it last wrote to {Folder}, as on an old copy of its disk. Its members neither vote "
+            + "nor serve until they have caught up. If that lasts, follow 'raftactors status'",
+            folder);
+
+    public static void LossAccepted(ILoggingAdapter log, string folder) =>
+        log.Event(759).Warning(
+            "This node continues with the data on its disk, as an operator has decided. {Folder} may have later writes, and is left as it "
+            + "is. The backups begin a new history",
             folder);
 
     public static void NodeLeftOut(ILoggingAdapter log, NodeId node, string reason) =>

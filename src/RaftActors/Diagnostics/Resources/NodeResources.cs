@@ -24,7 +24,7 @@ internal sealed class NodeResources
     /// <summary>Null without a backup folder. The age is that of the oldest entry that the folder cannot restore.</summary>
     public Func<(TimeSpan Age, string? Problem)>? Backups { get; set; }
 
-    /// <summary>If the node has started with less than it had backed up, as on an old disk: the time of its last file before.</summary>
+    /// <summary>While a member has less than the node had backed up, as on an old disk: the time of the node's last file before.</summary>
     public DateTimeOffset? RewoundFrom { get; set; }
 
     public DiskSpeed Speed { get; } = new();

@@ -52,6 +52,7 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
         // A follower that was cut off has a leader before it has the entries. Its row must not say that none were committed meanwhile.
         bool isUpToDate = health.IsUpToDate;
         tail.Recovered ??= core.LastEntry.Index;
+        LogIndex durable = LogIndex.Min(core.CommitIndex, core.DurableIndex);
         BackupPosition position = new()
         {
             Identity = core.Identity,
@@ -61,7 +62,10 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
 
             // A typed command is answered only when it is applied. Until then it may still throw, with no decision about it in the log.
             Last = machine.Traits.IsTyped ? core.AppliedIndex : core.CommitIndex,
-            Durable = LogIndex.Min(core.CommitIndex, core.DurableIndex),
+            Durable = durable,
+            DurableTerm = core.TermAt(durable) ?? Term.Zero,
+            HasForgottenEntries = core.HasForgottenEntries,
+            CaughtUpAt = core.CaughtUpAt,
             Base = core.LogBase.Index,
             HasSnapshot = core.Snapshot is not null,
             Term = isUpToDate ? core.Term : Term.Zero,

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features;
 using RaftActors.Features.Skips;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
@@ -351,7 +352,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
             case LookForMembers:
                 _hungCalls.Check();
                 break;
-            case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport or ApplyFailed or VetoWatch.Checked:
+            case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport or ApplyFailed or VetoWatch.Checked
+                or DiskFinding:
                 if (start.Take(message) is { } core)
                 {
                     StartCore(core, start);
@@ -446,6 +448,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 _health.Review();
                 _health.LogChange();
                 break;
+            case DiskFinding:
+                OnOldDiskFound();
+                break;
             case SweepRequests:
                 _requests.Sweep();
                 _drain.Continue();
@@ -473,6 +478,18 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _health.Review();
         _health.LogChange();
         _requests.ReviewPages();
+    }
+
+    /// <summary>
+    /// Handles the news that the disk is an old copy, from a backup folder that could not be read at the start. The next start learns that
+    /// before the member takes part.
+    /// </summary>
+    private void OnOldDiskFound()
+    {
+        if (!Core.HasForgottenEntries)
+        {
+            Restart("the backup folder shows that this member has lost entries");
+        }
     }
 
     /// <summary>

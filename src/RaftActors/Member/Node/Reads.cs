@@ -67,6 +67,10 @@ internal sealed class Reads(
         {
             read.Answer(new ReadFailed(veto.Reason, NodeId.None, CanRetry: true));
         }
+        else if (read is { Consistency: ReadConsistency.Stale, IsBarrier: false } && health.WhyOutdated is { } outdated)
+        {
+            read.Answer(new ReadFailed(outdated, node.Core.Leader, CanRetry: true));
+        }
         else if (read.Consistency == ReadConsistency.Stale)
         {
             SendToStateMachine(LogIndex.Zero, [read]);

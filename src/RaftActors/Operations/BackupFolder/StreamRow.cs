@@ -44,6 +44,10 @@ internal sealed record StreamRow
     /// </summary>
     public long Durable { get; init; }
 
+    /// <summary>The term of the entry at <see cref="Durable"/>; 0 if it is unknown, as in the files of 0.7.0 and earlier.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long DurableTerm { get; init; }
+
     /// <summary>
     /// The term of the leader that the writing member is up to date with; otherwise 0. Nodes recognize the folders of their own cluster by
     /// it. Only from a row with a term may a restore conclude that nothing was committed after the saved entries.

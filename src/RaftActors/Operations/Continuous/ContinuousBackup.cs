@@ -156,6 +156,7 @@ internal sealed class ContinuousBackup
         _log = Logging.GetLogger(node.ActorSystem, this);
         _started = (Date, Now);
         _folderReadAt = Now;
+        OldDisk = new OldDiskCheck(node, settings, _log);
         _view = new FolderView(settings.Folder, Date);
         _wholes = new WholeBackups(node);
         _dormant = new DormantStreams(node);
@@ -171,6 +172,12 @@ internal sealed class ContinuousBackup
     /// restored from. This cluster's retention does not delete their files.
     /// </summary>
     public string[] ForeignFolders => _view.Foreign;
+
+    /// <summary>Compares each member's log with the backup folder, before the member takes part.</summary>
+    public OldDiskCheck OldDisk { get; }
+
+    /// <summary>What the previous process has last written to the folder that this one continues; null if the folder is new.</summary>
+    private NodeRows? FormerRows => Array.Find(_view.Cluster, node => node.Name == _writer?.Name);
 
     /// <summary>The time on the node's monotonic clock, for intervals.</summary>
     private TimeSpan Now => _node.Environment.Clock.Now;
@@ -245,6 +252,7 @@ internal sealed class ContinuousBackup
         List<StreamBackups> streams = RefreshStreams();
         try
         {
+            await OldDisk.ReviewAsync(streams).ConfigureAwait(false);
             if (_writer is null && streams.Count == 0 && Now - _folderReadAt >= LeaderlessInterval)
             {
                 // A node that has restarted without a quorum has nothing to save, but its operator must learn if the folder has more.
@@ -428,6 +436,7 @@ internal sealed class ContinuousBackup
         _mustAnswerHold |= _view.HasNewHold();
         string? lostNodeFolder = _view.Refresh(_writer?.Name, Date - (long)_settings.Retention.TotalMilliseconds);
         SeriesWriter writer = ChooseWriter(streams);
+        StopRewoundMembers(streams);
         string? lostSeries = writer.FindLoss(now);
         if ((lostSeries ?? lostNodeFolder) is { } path)
         {
@@ -451,23 +460,22 @@ internal sealed class ContinuousBackup
 
     /// <summary>
     /// Returns the writer for this node's folder, and finds the other folders of the cluster. After a start, the node continues the folder
-    /// that it wrote with the same disk. It begins a new one if there is none, or if the disk is an old copy, so that two different logs
-    /// are never mixed.
+    /// that it wrote with the same disk. It begins a new one if there is none, or if an operator has given up the end of that folder's
+    /// logs, so that two different logs are never mixed.
     /// </summary>
     private SeriesWriter ChooseWriter(List<StreamBackups> streams)
     {
         if (_writer is null)
         {
-            NodeRows? previous = _view.FindOwn(_node.NodeId, streams);
+            NodeRows? previous = _view.FindOwn(_node.NodeId, _streams);
             Array.ForEach([.. previous?.Rows.Values.AsEnumerable() ?? []], _dormant.Add);
             _writer = NewWriter(previous?.Name);
         }
 
         _view.FindClusterFolders(_writer.Name, streams);
-        if (Array.Find(_view.Cluster, node => node.Name == _writer.Name) is { } own && streams.Exists(stream => stream.IsRewound(own)))
+        if (FormerRows is { Last.Started: var started } own && IsGivenUp(own, started))
         {
-            BackupLogLines.Rewound(_log, _settings.Folder);
-            _node.Environment.Resources.RewoundFrom = DateTimeOffset.FromUnixTimeMilliseconds(own.Last!.Time);
+            BackupLogLines.LossAccepted(_log, Path.Combine(_settings.Folder, own.Name));
             _writer = NewWriter(null);
             _dormant.Clear();
             _view.ForgetClusterFolders();
@@ -478,6 +486,27 @@ internal sealed class ContinuousBackup
         return _writer;
 
         SeriesWriter NewWriter(string? name) => new(_settings, name ?? FolderLayout.NewNode(_node.NodeId), _node.Environment.Resources);
+
+        bool IsGivenUp(NodeRows former, long since) => OldDisk.IsLossAccepted(since)
+            || streams.Exists(stream => stream.IsRewound(former) && OldDisk.IsRepaired(since, stream.Members));
+    }
+
+    /// <summary>
+    /// Stops the members that have started on an old copy of the disk while the folder could not be read, and takes them out of this round,
+    /// so that their entries do not get into the folder. It blocks.
+    /// </summary>
+    private void StopRewoundMembers(List<StreamBackups> streams)
+    {
+        if (FormerRows is not { } own)
+        {
+            return;
+        }
+
+        foreach (StreamBackups rewound in streams.FindAll(stream => stream.IsRewound(own)))
+        {
+            OldDisk.OnFoundLate(rewound.Stream, own);
+            streams.Remove(rewound);
+        }
     }
 
     /// <summary>

@@ -161,7 +161,10 @@ internal sealed class StreamBackups(
         _chain?.Whole is { File: { } file } root ? new(Path.Combine(settings.Folder, file), Key, root.Index, root.Time) : null;
 
     /// <summary>True if the member has stopped and nothing more of it can be saved, so the backup loop may drop it.</summary>
-    public bool IsFinished => stream.Link.Gate.Ended && (_tail.WaitingSince is null || _cannotSaveRest);
+    public bool IsFinished => stream.Link.Gate.Ended && (_tail.WaitingSince is null || _cannotSaveRest || _position.HasForgottenEntries);
+
+    /// <inheritdoc cref="RaftCore.CaughtUpAt"/>
+    public LogIndex CaughtUpAt => _position.CaughtUpAt;
 
     /// <summary>
     /// True once the member has found or begun a range of saved entries in the backup folder (a chain) to append to. Only then do this
@@ -243,7 +246,10 @@ internal sealed class StreamBackups(
     private bool MayBeginChain => Term > 0 || ((stream.Link.Gate.Ended || _position.HasStoppedApplying) && HasLogFromStart);
 
     /// <summary>Reads the position that the member's actor has published last, and starts afresh if the stream's key has changed.</summary>
-    /// <returns>False if the member has nothing to back up: it has not started, is log-only, or has no committed entry.</returns>
+    /// <returns>
+    /// False if the member has nothing to back up: it has not started, is log-only, or has no committed entry. Also false while it lacks
+    /// entries that it once had, because its last row must stay in the folder as the evidence of that.
+    /// </returns>
     public bool RefreshPosition()
     {
         if (_tail.Position is not { } position)
@@ -271,7 +277,7 @@ internal sealed class StreamBackups(
             return false;
         }
 
-        return position.Last > LogIndex.Zero;
+        return position.Last > LogIndex.Zero && !position.HasForgottenEntries;
     }
 
     /// <summary>
@@ -329,10 +335,11 @@ internal sealed class StreamBackups(
         node.Rows.GetValueOrDefault(Key) is { } row && row.Incarnation == _position.Incarnation ? row : null;
 
     /// <summary>
-    /// True if the member has started with a shorter log than its own last row reports, as from an old copy of its disk. Its next entries
-    /// would then differ from those in the folder. This is checked only until the folder has been read once.
+    /// True if the member has started with a shorter log than its own last row reports, as from an old copy of its disk, and no leader has
+    /// sent it the rest. Its next entries would then differ from those in the folder. This is checked until the folder has been read once.
     /// </summary>
-    public bool IsRewound(NodeRows own) => !_hasReadFolder && OwnRowIn(own)?.Durable > _tail.Recovered?.Value;
+    public bool IsRewound(NodeRows own) =>
+        !_hasReadFolder && OwnRowIn(own) is { } row && row.Durable > _tail.Recovered?.Value && row.Durable > CaughtUpAt.Value;
 
     /// <summary>
     /// True if unsaved entries have waited long enough to be written to the folder now. In the final round before the node stops, they need
@@ -600,6 +607,7 @@ internal sealed class StreamBackups(
         {
             SqliteVersion = stream.Link.Status.SqliteVersion,
             Durable = _position.Durable.Value,
+            DurableTerm = _position.DurableTerm.Value,
             Term = isInDoubt ? 0 : Term,
             Slack = follows ? BackupFeed.FollowerSlack(stream.Link.Settings) : 0,
             BehindSince = isBehind ? _tail.MarksOf(chain.End, chain.End + 1)[0].After : null,

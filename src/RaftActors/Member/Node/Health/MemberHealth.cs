@@ -1,4 +1,5 @@
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.Journaling;
@@ -42,7 +43,11 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private bool _hasCaughtUp;
 
     /// <summary>Why nobody should read here; null when there is no reason, or it will pass by itself.</summary>
-    public string? WhyItLacksEntries => MembershipText.WhyItTakesNoPart(node.Core) ?? disk.WhyItGetsNoEntries;
+    public string? WhyItLacksEntries =>
+        MembershipText.WhyItTakesNoPart(node.Core) ?? disk.WhyItGetsNoEntries ?? (node.Core.Leader.IsNone ? WhyOutdated : null);
+
+    /// <inheritdoc cref="DiskWatch.WhyOutdated"/>
+    public string? WhyOutdated => disk.WhyOutdated;
 
     public string? WhyNotDeployed => MembershipText.WhyNotDeployed(node.Core, node.Link);
 
@@ -247,7 +252,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         : node.Link.Resources.WhyDiskFull ?? (node.Link.Definition.IsCatalog ? node.Link.Resources.WhyFilesLow : null);
 
     private Finding? NoLeader() => node.Core.Leader.IsNone
-        ? (StreamHealth.NoLeader, WithQuarantines(WithConflicts(MembershipText.WhyNoLeader(node.Core, node.Link))))
+        ? (StreamHealth.NoLeader, WithQuarantines(WithConflicts(WithBackups(MembershipText.WhyNoLeader(node.Core, node.Link)))))
         : null;
 
     private Finding? DiskPreventsCatchingUp() => !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow) : null;
@@ -291,6 +296,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         : _leaderHad > node.Core.AppliedIndex
             ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
         : $"this member has applied {node.Core.AppliedIndex} of the {node.Core.LastEntry.Index} entries in its log since it started";
+
+    private string WithBackups(string reason) => node.Core.LastEntry.Index < node.Core.Options.KnownCommitted
+        ? $"{reason}; this member {MemberFaults.BehindBackups}, up to index {node.Core.Options.KnownCommitted}"
+        : reason;
 
     private string WithQuarantines(string reason) =>
         node.Link.Quarantines?.Explain(reason, node.Core.Membership.Members.Select(member => member.Address)) ?? reason;
