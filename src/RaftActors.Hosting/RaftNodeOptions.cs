@@ -76,6 +76,12 @@ public sealed class RaftNodeOptions
     public TimeSpan? BackupRetention { get; set; }
 
     /// <summary>
+    /// Lets a cluster serve from old copies of its disks, although <see cref="BackupPath"/> has later writes: the current date with a time
+    /// and a zone, the same on all nodes. Those writes are given up. Later losses are still noticed, so the value can stay.
+    /// </summary>
+    public string? AcceptLossUntil { get; set; }
+
+    /// <summary>
     /// Restores the cluster: a date with a time and a zone, such as <c>2027-01-02T14:02:59Z</c>, the same on all nodes. At its next start
     /// the node moves its data aside and restores that moment, or the newest state if the backups end earlier. Each value is restored
     /// only once, so it can stay.
@@ -150,6 +156,7 @@ public sealed class RaftNodeOptions
               {{(string.IsNullOrWhiteSpace(RestoreUntil) ? "" : $"backup.restore-until = {Quoted(RestoreUntil)}")}}
               {{(string.IsNullOrWhiteSpace(RestoreFrom) ? "" : $"backup.restore-from = {Quoted(RestoreFrom)}")}}
               {{(string.IsNullOrWhiteSpace(RestoreAs) ? "" : $"backup.restore-as = {Quoted(RestoreAs)}")}}
+              {{(string.IsNullOrWhiteSpace(AcceptLossUntil) ? "" : $"backup.accept-loss-until = {Quoted(AcceptLossUntil)}")}}
               {{(BackupRetention is { } retention ? $"backup.retention = {RetentionText.ToHocon(retention)}" : "")}}
             }
             """);

@@ -193,6 +193,7 @@ public sealed partial class RaftStreams : IExtension
         StreamLink link = new(definition, settings)
         {
             Resources = Environment.Resources,
+            CheckDisk = ContinuousBackup is { } backups ? log => backups.OldDisk.CheckAsync(definition, log) : null,
             BackupTail = ContinuousBackup?.NewTail(),
             BackupFolder = Settings.Backup?.Folder,
             FindVeto = _admission.SearchFor(definition),

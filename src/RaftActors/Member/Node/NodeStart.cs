@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.FsmCaller.Stores;
@@ -35,6 +36,8 @@ internal sealed class NodeStart(
     private string? _whyStateIsLost;
     private string? _whyStoreIsUnusable;
     private RaftOptions? _options;
+    private Task? _diskCheck;
+    private bool _isDiskChecked;
     private VetoWatch.Checked? _vetoCheck;
 
     /// <summary>The snapshot that the log begins behind.</summary>
@@ -99,6 +102,10 @@ internal sealed class NodeStart(
                 return MakeCoreWhenReady();
             case VetoWatch.Checked check:
                 _vetoCheck = check;
+                return MakeCoreWhenReady();
+            case DiskFinding finding:
+                _options = finding.ApplyTo(_options!);
+                _isDiskChecked = true;
                 return MakeCoreWhenReady();
             case SnapshotFound found:
                 SnapshotBytes = found.Bytes;
@@ -178,6 +185,13 @@ internal sealed class NodeStart(
 
         try
         {
+            if (!_isDiskChecked && node.Link.CheckDisk is { } checkDisk)
+            {
+                _diskCheck ??= checkDisk(new(_options ??= Options(), _journal.Events))
+                    .PipeTo(self, self, failure: static e => new JournalFailed(e.GetBaseException().Message, e.GetBaseException()));
+                return null;
+            }
+
             Snapshot = _journal.Compaction?.Snapshot.Last.Index ?? LogIndex.Zero;
             if (_restoredTo is null && _whyStateIsLost is null && Paused is null && TryBeginRestore())
             {
