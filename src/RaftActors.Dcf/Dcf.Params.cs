@@ -3,8 +3,6 @@ using System.Text;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
-using RaftActors.Internal.Configuration;
-using RaftActors.Journal;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;
@@ -132,14 +130,5 @@ public sealed partial class Dcf
         }
 
         return text.Length == 0 ? behind : ConfigurationFactory.ParseString(text.ToString()).WithFallback(behind);
-    }
-
-    private void CheckParams(Config config)
-    {
-        string journal = LogStores.JournalOf(config);
-        if (_params.ContainsKey(DcfParams.DataFileSize) && journal != RaftJournal.JournalPluginId)
-        {
-            throw new DcfConfigurationException($"{DcfParams.DataFileSize} is for the journal raft-actors.journal.wal; the journal of this node is \"{journal}\".");
-        }
     }
 }

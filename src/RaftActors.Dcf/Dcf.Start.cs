@@ -27,7 +27,7 @@ public sealed partial class Dcf
 
         Config own = OwnConfig();
         Config storage = DcfStorage.Choose(own, DcfStorage.FolderOf(dataPath, node));
-        DcfStorage.Check(own.WithFallback(storage), ConfiguredDataPath);
+        DcfStorage.Check(own.WithFallback(storage), ConfiguredDataPath, hasFileSize: _params.ContainsKey(DcfParams.DataFileSize));
         DcfTls? tls = DcfTls.From(_params, _callbacks.DecryptPwd);
         ActorSystem system = await CreateSystemAsync(mine[0], own.WithFallback(storage), tls).ConfigureAwait(false);
         _system = system;
@@ -154,7 +154,6 @@ public sealed partial class Dcf
             akka.remote.dot-netty.tcp.port = {{place.Port}}
             """));
         Config config = (tls is null ? address : address.WithFallback(tls.Settings)).WithFallback(settings);
-        CheckParams(config);
         ActorSystemSetup setup = MemberSystem.Setup(config);
         if (tls is not null)
         {

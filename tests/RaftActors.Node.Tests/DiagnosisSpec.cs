@@ -1,3 +1,4 @@
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Protocol;
@@ -52,6 +53,18 @@ public sealed class DiagnosisSpec
 
         Assert.Contains("do not empty any", without.Problem, StringComparison.Ordinal);
         Assert.Equal((null, "Raft__RestoreUntil=2027-01-02T14:03:00Z"), (without.Command, with.Command));
+    }
+
+    [Fact]
+    public void Nodes_that_have_lost_all_data_without_backups_must_be_told_to_check_their_volumes()
+    {
+        string reason = FoundingVeto.OfRecord(new NodeId(1), "/var/lib/shop/log", "/record").Reason;
+        MemberReport[] all = [.. ((uint[])[1, 2, 3]).Select(node => Leaderless(node) with { LastIndex = 0, HealthReason = reason })];
+
+        Diagnosis found = Of(all)!;
+
+        Assert.Equal("No node that answers has any data, but nodes 1, 2 and 3 had some before.", found.Problem);
+        Assert.Contains("right volume", found.First, StringComparison.Ordinal);
     }
 
     [Fact]

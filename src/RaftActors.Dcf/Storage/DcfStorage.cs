@@ -19,10 +19,19 @@ internal static class DcfStorage
         : ConfigurationFactory.ParseString($"{LogStores.SnapshotsKey} = {RaftJournal.SnapshotStorePluginId}\n{Folders(folder)}")
             .WithFallback(RaftJournal.DefaultConfig());
 
-    /// <summary>Checks the paths before the node writes its metadata.</summary>
-    /// <exception cref="DcfConfigurationException">One would change with the working directory, or its volume is not mounted.</exception>
-    public static void Check(Config config, string dataPath)
+    /// <summary>Checks the parameters of the storage before the node writes its metadata.</summary>
+    /// <exception cref="DcfConfigurationException">
+    /// A path would change with the working directory, its volume is not mounted, or the journal has no use for a file size.
+    /// </exception>
+    public static void Check(Config config, string dataPath, bool hasFileSize)
     {
+        string journal = LogStores.JournalOf(config);
+        if (hasFileSize && journal != RaftJournal.JournalPluginId)
+        {
+            throw new DcfConfigurationException(
+                $"{DcfParams.DataFileSize} is for the journal raft-actors.journal.wal; the journal of this node is \"{journal}\".");
+        }
+
         RaftSettings settings = new(config);
         RunMode mode = RunModes.Of(settings);
         try

@@ -42,6 +42,9 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         // has seen a later version of the placement. So a stream is never founded twice.
         CatalogState state = catalog.View.State;
         bool mayFound = placement.Version == 0 && placement.Id >= state.Nodes[catalog.Self].FoundsFrom;
+
+        // An old copy of a disk has none of these signs. But if the only replica has once had a leader, that was this node.
+        mayFound &= !(placement.IsSettled && placement.Nodes.Length == 1);
         StreamDefinition definition = new()
         {
             Id = new StreamId(placement.Id),

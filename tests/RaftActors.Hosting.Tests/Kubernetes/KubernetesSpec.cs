@@ -30,7 +30,7 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
     {
         YamlNode mount = ((YamlSequenceNode)_manifest.OfContainer("volumeMounts")).Single(m => $"{m["name"]}" == "host");
 
-        Assert.Equal($"raft-actors.host-directory = \"{mount["mountPath"]}\"", _manifest.Settings["Raft:Hocon"]);
+        Assert.Equal($"raft-actors.host-directory = {TestHocon.Quote($"{mount["mountPath"]}")}", _manifest.Settings["Raft:Hocon"]);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Win32.SafeHandles;
 using RaftActors.Hosting.Tests.Backup;
@@ -8,6 +7,7 @@ using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Journal;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.WorstDay;
 
@@ -90,9 +90,8 @@ public sealed class OldDataSpec
         // Opening a named pipe blocks until somebody opens it for writing.
         string pipe = Directory.GetFiles(hosts.Folder.File("backups"), "0000.raftlog", SearchOption.AllDirectories).Max()!;
         File.Delete(pipe);
-        using Process created = Process.Start("mkfifo", [pipe]);
-        await created.WaitForExitAsync();
-        Assert.Equal(0, created.ExitCode);
+        ProcessResult created = await new TestProgram(["mkfifo", pipe]).RunAsync();
+        Assert.Equal(0, created.Code);
         try
         {
             await hosts.StartAllAsync().WaitAsync(TimeSpan.FromSeconds(30));

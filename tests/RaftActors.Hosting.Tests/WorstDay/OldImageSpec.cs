@@ -157,10 +157,12 @@ public sealed class OldImageSpec
         Assert.Equal(5, await bank.BalanceAsync());
     }
 
-    [Fact]
-    public async Task A_tenant_that_the_image_of_its_only_node_lacks_must_not_be_founded_again()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_tenant_that_the_image_of_its_only_node_lacks_must_not_be_founded_again(bool hasBackups)
     {
-        await using BackedUpBank bank = new();
+        await using BackedUpBank bank = new() { IsOn = hasBackups };
         bank.AddCatalog = services => services.AddRaftCatalog<Account, Deposit>("accounts", catalog => catalog.Replicas = 1);
         await bank.StartAsync();
         await WaitAsync(10);
@@ -175,8 +177,11 @@ public sealed class OldImageSpec
         await WaitAsync(70);
 
         await Assert.ThrowsAnyAsync<RaftActorsException>(bank.TenantsAsync);
-        await RestoreAsync(bank);
-        Assert.Equal("ann=5", await bank.TenantsAsync());
+        if (hasBackups)
+        {
+            await RestoreAsync(bank);
+            Assert.Equal("ann=5", await bank.TenantsAsync());
+        }
     }
 
     [Fact]
@@ -222,7 +227,7 @@ public sealed class OldImageSpec
     [Fact]
     public async Task Kills_a_healed_disk_and_a_forced_recovery_must_raise_no_alarm()
     {
-        await using BackedUpBank bank = await new BackedUpBank { Heals = true }.StartAsync();
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
         await bank.DepositAsync(50);
         await bank.DepositAsync(tenant: "ann");
         await bank.KillAsync(losesDisks: false);

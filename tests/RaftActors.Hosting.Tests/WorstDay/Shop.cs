@@ -25,6 +25,7 @@ internal sealed partial class Shop : IAsyncDisposable
         {
             host.Configuration["Raft:BackupPath"] = Folder;
             host.Configuration["Raft:RestoreUntil"] = RestoreUntil;
+            host.Configuration["Raft:HealEmptyDisks"] = $"{Heals}";
             host.Services.AddRaftDatabase(Name).AddHealthChecks();
             host.Services.AddRaftCatalog<Account, Deposit>("accounts");
         },
@@ -43,6 +44,8 @@ internal sealed partial class Shop : IAsyncDisposable
 
     /// <inheritdoc cref="Build"/>
     public string? RestoreUntil { get; set; }
+
+    public bool Heals { get; init; } = true;
 
     public static string Now => Text(DateTimeOffset.UtcNow);
 

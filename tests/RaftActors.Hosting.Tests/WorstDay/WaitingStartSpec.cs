@@ -49,9 +49,23 @@ public sealed class WaitingStartSpec
     }
 
     [Fact]
-    public async Task One_lost_disk_must_be_removed_and_added_again()
+    public async Task One_lost_disk_must_need_no_command()
     {
         await using Shop shop = await new Shop().StartAsync();
+        await shop.SqlAsync($"INSERT INTO Orders (Customer) VALUES ('anna')");
+        await shop.Hosts.StopAsync(2);
+        shop.Hosts.LoseDisk(2);
+
+        await shop.BeginAsync(2);
+
+        await WaitAsync(30);
+        Assert.Equal(("", "anna"), (await shop.DiagnoseAsync(), await shop.ReadAsync(Customers, 2)));
+    }
+
+    [Fact]
+    public async Task Without_healing_one_lost_disk_must_be_removed_and_added_again()
+    {
+        await using Shop shop = await new Shop { Heals = false }.StartAsync();
         await shop.Hosts.StopAsync(2);
         Assert.Matches("(?s)Node 2 does not answer. All streams still have a quorum.*Start node 2", await shop.DiagnoseAsync());
         shop.Hosts.LoseDisk(2);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
@@ -16,20 +17,26 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
     public async Task RunAsync(int pick)
     {
         const double Seconds = 30;
-        await nodes.GrowAndSettleAsync(1);
+        bool usesImage = pick % 4 == 3 && cluster.Folder is not null;
+        await nodes.GrowAndSettleAsync(usesImage ? 2 : 1);
         await clients.PauseAsync();
+        MemoryDisk? image = usesImage ? await TakeImageAsync(cluster.Nodes[0]) : null;
         cluster.Past.OnFault(Seconds);
         string[] folders = [.. cluster.Nodes.Select(node => node.Disk.Drive!.Folder)];
         await StopAllAsync();
-        await ((pick % 3) switch
+        await ((pick % 4) switch
         {
-            0 => StartWithoutVolumesAsync(folders),
             1 => StartRenamedAsync(),
-            _ => StartNewNodesAsync(),
+            2 => StartNewNodesAsync(),
+            _ when image is not null => StartOnImageAsync(cluster.Nodes[0], image),
+            _ => StartWithoutVolumesAsync(folders),
         });
         await Task.WhenAll(cluster.Nodes.Select(node => node.StartAsync()));
         await nodes.GrowAndSettleAsync(1);
     }
+
+    private static async Task<StreamStatus> OrdersOnAsync(ServiceNode node) =>
+        (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders);
 
     /// <summary>Each node finds an empty folder at the path that its last process has used.</summary>
     private async Task StartWithoutVolumesAsync(string[] folders)
@@ -62,10 +69,40 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
     private async Task StartNewNodesAsync()
     {
         cluster.Trace.Note("  new nodes start while the others are down");
-        ServiceNode[] added = [.. cluster.Nodes.Append(cluster.Nodes[0]).ToArray().Select(node => cluster.NewNode(cluster.NextId, node.Build))];
+        Build build = cluster.Nodes[0].Build;
+        ServiceNode[] added = [.. Enumerable.Range(0, cluster.Nodes.Count + 1).Select(_ => cluster.NewNode(cluster.NextId, build))];
         cluster.Nodes.AddRange(added);
         await ExpectNoServiceAsync(added, reason: "");
         cluster.Nodes.RemoveAll(added.Contains);
+    }
+
+    /// <summary>Copies a node's disk, and returns when the backups have a write that the copy lacks.</summary>
+    private async Task<MemoryDisk> TakeImageAsync(ServiceNode node)
+    {
+        await node.StopAsync(kill: false);
+        MemoryDisk image = new() { States = node.Disk.States, Drive = node.Disk.Drive!.CopyTo(cluster.NewFile("image"), false) };
+        image.DetachStates();
+        await node.StartAsync();
+        await nodes.GrowAndSettleAsync(1);
+        await clients.WriteAsync(IAppClient.Orders);
+        await EventLoop.DelayAsync(12);
+        return image;
+    }
+
+    /// <summary>Only the backups can tell the node that its disk is old, because the others are down.</summary>
+    private async Task StartOnImageAsync(ServiceNode node, MemoryDisk image)
+    {
+        cluster.Trace.Note($"  {node} starts on an old image of its disk");
+        MemoryDisk current = node.Disk;
+        (node.Disk, node.IsOnOldImage) = (image, true);
+        await node.StartAsync();
+        await EventLoop.DelayAsync(8);
+        StreamStatus orders = await OrdersOnAsync(node);
+        string[] findings = [MemberFaults.UntilCaughtUp, MemberFaults.BehindBackups];
+        bool knows = findings.Any(finding => orders.HealthReason?.Contains(finding, StringComparison.Ordinal) == true);
+        ThrowUnless(knows && !orders.IsReady, "an old image is not noticed", () => $"{node} is {orders.Health}: {orders.HealthReason}");
+        await node.StopAsync(kill: false);
+        (node.Disk, node.IsOnOldImage) = (current, false);
     }
 
     /// <summary>Starts these nodes, checks them, and stops them again.</summary>
@@ -75,7 +112,7 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
         await EventLoop.DelayAsync(8);
         foreach (ServiceNode node in started)
         {
-            StreamStatus orders = (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders);
+            StreamStatus orders = await OrdersOnAsync(node);
             ThrowUnless(orders.Term == Term.Zero, "an empty stream is founded beside its data", () => $"on {node}");
             HealthReportEntry ready = (await node.Get<HealthCheckService>().CheckHealthAsync()).Entries["raft-ready"];
             ThrowUnless(

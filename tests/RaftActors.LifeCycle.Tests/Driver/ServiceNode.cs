@@ -35,6 +35,9 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public bool Joins { get; set; }
 
+    /// <summary>It runs alone on a disk that it will not keep, so the invariants of the protocol do not watch it.</summary>
+    public bool IsOnOldImage { get; set; }
+
     /// <summary>It runs a build from before the finalized one, and so cannot read every command and event.</summary>
     public bool IsOutdated { get; set; }
 
@@ -170,7 +173,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             StartupCode.AddTo(builder.Services, database => cluster.AtStart?.Invoke(this, database) ?? Task.CompletedTask);
         }
 
-        builder.Services.AddSingleton<Action<ActorSystem>>(system => cluster.Mirrors.Watch(system, machine));
+        builder.Services.AddSingleton<Action<ActorSystem>>(IsOnOldImage ? _ => { } : system => cluster.Mirrors.Watch(system, machine));
         IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, PublishAsync);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
         stalls.Witness = cluster.Bookings.WitnessOn(this, machine);

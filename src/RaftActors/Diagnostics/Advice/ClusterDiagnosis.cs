@@ -16,6 +16,7 @@ internal sealed class ClusterDiagnosis
         static cluster => cluster.OldDisks(),
         static cluster => cluster.NoGoodDisk(),
         static cluster => cluster.NoQuorum(),
+        static cluster => cluster.NoDataLeft(),
         static cluster => cluster.BadDisk(),
         static cluster => cluster.StoppedStream(),
         static cluster => cluster.HeldMigration(),
@@ -129,6 +130,24 @@ internal sealed class ClusterDiagnosis
                     + "start only the one with the newest data, and run this command again.",
                 Loses = "every write that is newer than the data which you keep.",
             };
+    }
+
+    /// <summary>All nodes are empty and have no backups, and only their hosts remember the data.</summary>
+    private Diagnosis? NoDataLeft()
+    {
+        uint[] emptied = [.. _facts.Declared.Where(MemberFaults.HasHadData).Select(static report => report.NodeId).Distinct().Order()];
+        if (emptied is [] || _facts.All.Any(static report => report.LastIndex > 0))
+        {
+            return null;
+        }
+
+        return new($"No node that answers has any data, but {Outage.Nodes(emptied)} had some before.")
+        {
+            First = _facts.Silent is [_, ..] silent
+                ? $"Start {Outage.Nodes(silent)}: there may be the only current data, or none."
+                : "Check that each node has its right volume and data path. If the data is gone, restore a backup. To start empty "
+                    + "instead, delete the record that each node names in its log.",
+        };
     }
 
     /// <summary>Members on old copies of their disks wait for entries that only the backups, or nodes that are down, still have.</summary>

@@ -43,6 +43,9 @@ internal static partial class MemberFaults
     /// <summary>It is empty, and founds no stream because there are backups.</summary>
     public static bool AwaitsRestore(MemberReport member) => member.LastIndex == 0 && Says(member, "holds backups");
 
+    /// <summary>It is empty, and founds no stream because its host has a record of earlier data.</summary>
+    public static bool HasHadData(MemberReport member) => member.LastIndex == 0 && Says(member, "has had data in");
+
     /// <summary>It runs on an old copy of its disk, and needs only a leader to catch up.</summary>
     public static bool AwaitsEntries(MemberReport member) => Says(member, UntilCaughtUp);
 
