@@ -332,9 +332,13 @@ public sealed record RaftOptions
 
     /// <summary>
     /// True if this member never founds the stream (starts it for the first time) by itself, because its first state is to be imported. It
-    /// joins the stream if a configured node holds it, and reports <see cref="Effect.FoundingDue"/> if all are empty.
+    /// joins the stream if a configured node holds it, and reports <see cref="Effect.FoundingDue"/> if all are empty and none has another
+    /// file. A configured node that has heard from it founds no empty stream either.
     /// </summary>
     public bool DefersFounding { get; init; }
+
+    /// <summary>The file that a member with <see cref="DefersFounding"/> would import; null if it has none.</summary>
+    public FoundingFile? FoundingFile { get; init; }
 
     /// <summary>
     /// True if this member, while its journal is empty, forbids founding the stream (starting it for the first time). Neither it nor a

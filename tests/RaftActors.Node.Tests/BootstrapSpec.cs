@@ -113,6 +113,27 @@ public sealed class BootstrapSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Members_that_are_prepared_from_different_files_must_report_two_histories()
+    {
+        string nodes = string.Join(", ", _members.Select(m => $"{m.Id} = \"{m.Address}\""));
+        foreach (uint node in _members.Select(m => m.Id.Value))
+        {
+            Config configured = ConfigurationFactory.ParseString($$"""
+                raft-actors { node-id = {{node}}, nodes { {{nodes}} } }
+                raft-actors.streams = [ { id = 7, name = events, state-machine = "RaftActors.ChainedHashStateMachine, RaftActors" } ]
+                """);
+            using MemoryStream state = new([node == 1 ? (byte)1 : (byte)2, .. new byte[15]]);
+            await RaftBootstrap.RunConfiguredAsync(System("wal", node, configured), Stream, new LogIndex(5), state);
+            await Stop(node);
+        }
+
+        Node[] started = await Task.WhenAll(_members.Select(m => Start("wal", m.Id.Value, _members)));
+
+        await (await Leader(started[1..])).Stream.UntilAsync(s => s.Health == StreamHealth.Conflict);
+        Assert.False((await started[0].Stream.GetStatusAsync()).IsReady);
+    }
+
+    [Fact]
     public async Task What_cannot_be_prepared_must_leave_the_storage_empty()
     {
         ImmutableArray<Member> alone = [_members[0]];
@@ -176,7 +197,7 @@ public sealed class BootstrapSpec : IAsyncLifetime
         return new Node(stream, machine);
     }
 
-    private ActorSystem System(string kind, uint node)
+    private ActorSystem System(string kind, uint node, Config? more = null)
     {
         string folder = _cluster.DataOf((int)node);
         Directory.CreateDirectory(folder);
@@ -196,7 +217,7 @@ public sealed class BootstrapSpec : IAsyncLifetime
                 akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.sql"
                 akka.persistence.snapshot-store.sql { class = "Akka.Persistence.Sql.Snapshot.SqlSnapshotStore, Akka.Persistence.Sql", {{sqlite}} }
                 """);
-        return _cluster.StartSystem((int)node, storage);
+        return _cluster.StartSystem((int)node, more?.WithFallback(storage) ?? storage);
     }
 
     private Task Stop(uint node) => _cluster.StopAsync((int)node);

@@ -28,8 +28,21 @@ public abstract partial record Effect
         public IReadOnlyList<NodeId> Absent { get; internal init; } = [];
     }
 
-    /// <summary>All listed nodes are empty, and the member has <see cref="RaftOptions.DefersFounding"/>. It may be repeated.</summary>
+    /// <summary>
+    /// The member has <see cref="RaftOptions.DefersFounding"/>, all listed nodes are empty, and none has another file than this member's
+    /// <see cref="RaftOptions.FoundingFile"/>. If that is unread, none has a file at all. It may be repeated.
+    /// </summary>
     public sealed record FoundingDue : Effect;
+
+    /// <summary>
+    /// The member's file has to be compared with that of another node: read it, and start a new core with the result as its
+    /// <see cref="RaftOptions.FoundingFile"/>. It may be repeated.
+    /// </summary>
+    public sealed record FileComparisonDue : Effect;
+
+    /// <summary>An empty member has found that a file to import differs from another one or from the stream, or no longer does.</summary>
+    /// <param name="Difference">The nodes and the remedy, as text; null if no difference is known any more.</param>
+    public sealed record FilesCompared(string? Difference) : Effect;
 
     /// <summary>An empty member has heard that a listed node vetoes the founding, or no longer does.</summary>
     /// <param name="By">One of the nodes that veto it now; none if no other node does.</param>

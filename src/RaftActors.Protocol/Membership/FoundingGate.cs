@@ -63,7 +63,8 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     /// Explains to an operator what this empty member waits for before it founds the stream (starts it with the configured members). Null
     /// if it has already stored how its history began, or has no configured members because it is to join.
     /// </summary>
-    public string? WhyNotFounded => state.IsUnfounded && !state.Configured.Members.IsEmpty ? _survey.WhyWaiting : null;
+    public string? WhyNotFounded =>
+        state.IsUnfounded && !state.Configured.Members.IsEmpty ? _survey.Files.WhyRefused ?? _survey.WhyWaiting : null;
 
     /// <summary>
     /// Checks the replayed journal against the configuration, and derives a founding record (the membership that the history began with) if
@@ -315,13 +316,14 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         if (message is Introduction introduction && !state.Configured.Members.IsEmpty)
         {
             _survey.NoteVeto(from, introduction.VetoesFounding);
+            NoteFile(from, introduction);
         }
 
         Founding? founding = message switch
         {
             Introduction { Membership: not null } peer when state.Configured.Members.IsEmpty =>
                 _survey.HearAsJoiner(peer, _held.GetValueOrDefault((from, false))?.Message is AppendEntries or InstallSnapshot),
-            Introduction { Membership: { } current } peer => _survey.Hear(from, peer.Founding, current),
+            Introduction { Membership: not null } peer => _survey.Hear(from, peer),
             RecoveryNotice notice when notice.Membership.Find(state.Self) is not null =>
                 new(state.Self, StreamMembership.Empty, IsExact: false, Joins: true),
             RecoveryNotice => null,
@@ -342,6 +344,29 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         {
             Hold(received);
             introductions.Ask(from);
+        }
+    }
+
+    /// <summary>
+    /// Passes what an empty founder says about its file to the comparison. Only answers count as consent there, so any other message makes
+    /// this member ask. It does so before it answers, because the sender may stop listening to import as soon as it has that answer.
+    /// </summary>
+    private void NoteFile(NodeId from, Introduction peer)
+    {
+        if (peer is not { Membership: not null, Founding: null })
+        {
+            return;
+        }
+
+        bool isAnswer = introductions.IsAnswer(from, peer);
+        if (_survey.Files.Hear(from, peer, isAnswer))
+        {
+            introductions.DropQuestion(from);
+        }
+
+        if (!isAnswer)
+        {
+            AskEach(_survey.Files.Unconfirmed);
         }
     }
 

@@ -11,6 +11,9 @@ internal sealed class FoundingSurvey(RaftState state)
     private TimeSpan? _quorumSince;
     private NodeId _olderHolder;
 
+    /// <summary>What the listed nodes have said about their files to import.</summary>
+    public FileComparison Files { get; } = new(state);
+
     /// <summary>An operator has asked for an election: a quorum does not wait for the other nodes.</summary>
     public bool IsUrged { get; set; }
 
@@ -27,11 +30,8 @@ internal sealed class FoundingSurvey(RaftState state)
                 return $"node {_olderHolder} already holds this stream. This node waits to be added with 'raftactors members add'";
             }
 
-            IEnumerable<string> open = Listed.Peers(state.Self).Where(id => !Agrees(id)).Select(id =>
-                !_lists.TryGetValue(id, out StreamMembership? list) ? $"node {id} has not answered"
-                : list.Members.IsEmpty ? $"node {id} waits to join"
-                : $"node {id} lists {list}");
-            string needed = state.Options.DefersFounding ? "all"
+            IEnumerable<string> open = Listed.Peers(state.Self).Select(WhyWaitsFor).OfType<string>();
+            string needed = Files.IsNeeded ? "all"
                 : state.Options.WaitsForAllFounders ? "all (wait-for-all-founders)"
                 : "a quorum";
             return $"no leader is known: founding the stream needs {needed} of {Listed}; {string.Join(", ", open)}";
@@ -56,22 +56,23 @@ internal sealed class FoundingSurvey(RaftState state)
         }
 
 #endif
-        if (Listed.Members.All(m => Agrees(m.Id)))
+        bool areListsEqual = Listed.Members.All(m => Agrees(m.Id));
+        if (Files.IsNeeded)
         {
-            if (!state.Options.DefersFounding)
-            {
-                return founder;
-            }
-
-            state.Emit(new Effect.FoundingDue());
+            Files.Conclude(areListsEqual);
             return null;
+        }
+
+        if (areListsEqual)
+        {
+            return founder;
         }
 
         // A node that has not answered may hold the stream, so a mere quorum gives it time.
         bool isQuorum = Listed.Voters.Count(Agrees) >= Listed.Quorum.ElectionSize(Listed.Voters.Length);
         _quorumSince = isQuorum ? _quorumSince ?? state.Now : null;
         bool hasWaited = IsUrged || state.Now - _quorumSince >= state.Options.ElectionTimeoutMax;
-        if (!isQuorum || !hasWaited || state.Options.WaitsForAllFounders || state.Options.DefersFounding)
+        if (!isQuorum || !hasWaited || state.Options.WaitsForAllFounders)
         {
             return null;
         }
@@ -92,11 +93,12 @@ internal sealed class FoundingSurvey(RaftState state)
 
     /// <summary>A node has said what it holds.</summary>
     /// <param name="from">The node.</param>
-    /// <param name="theirs">Its founding record; null when it is empty.</param>
-    /// <param name="current">Its membership in force, or its list when it is empty.</param>
+    /// <param name="peer">Its introduction, which has a membership.</param>
     /// <returns>The record to store; null when nothing is decided yet.</returns>
-    public Founding? Hear(NodeId from, Founding? theirs, StreamMembership current)
+    public Founding? Hear(NodeId from, Introduction peer)
     {
+        Founding? theirs = peer.Founding;
+        StreamMembership current = peer.Membership!;
         if (theirs is null || (!theirs.IsExact && current.Members.IsEmpty))
         {
             _lists[from] = current;
@@ -115,6 +117,12 @@ internal sealed class FoundingSurvey(RaftState state)
         if (hasOutgrownSelf || isLastFounder || founders.Find(state.Self) is null || founders.JoinedAt(state.Self) != EntryId.Zero)
         {
             return Joining(theirs);
+        }
+
+        if (!Files.MayJoin(from, peer))
+        {
+            _lists.Remove(from);
+            return null;
         }
 
         // The current membership may be uncommitted. If it is rolled back, both nodes must fall back on the same one.
@@ -149,6 +157,15 @@ internal sealed class FoundingSurvey(RaftState state)
         _olderHolder = term > Term.Zero ? from : _olderHolder;
         return null;
     }
+
+    /// <summary>What is missing from one listed node, in words; null for nothing.</summary>
+    private string? WhyWaitsFor(NodeId id) => _lists.GetValueOrDefault(id) switch
+    {
+        null => Files.WhyWaitsFor(id) ?? $"node {id} has not answered",
+        { Members.IsEmpty: true } => $"node {id} waits to join",
+        var list when !Agrees(id) => $"node {id} lists {list}",
+        _ => Files.WhyWaitsFor(id),
+    };
 
     private Founding Joining(Founding theirs) =>
         new(state.Self, theirs.IsExact ? theirs.Membership : StreamMembership.Empty, theirs.IsExact, Joins: true);

@@ -197,6 +197,13 @@ internal sealed class Introductions
         }
     }
 
+    /// <summary>True if the introduction answers this member's open question, and so was sent after that was first asked.</summary>
+    public bool IsAnswer(NodeId from, Introduction message) =>
+        !message.Asks && _openQuestions.TryGetValue(from, out var asked) && asked.Context == message.Context;
+
+    /// <summary>Forgets the open question to a node, so that no answer to it counts, and the next question has a new number.</summary>
+    public void DropQuestion(NodeId peer) => _openQuestions.Remove(peer);
+
     /// <summary>
     /// Asks every member and configured node to introduce itself, at once, even if an earlier question is open. It is called when this
     /// member has a new founding record (the membership that its history begins with), which the questions carry.
@@ -519,6 +526,12 @@ internal sealed class Introductions
         if (_state.Options.StoresFounding)
         {
             introduction = introduction with { Membership = membership, Founding = _state.Founding, LogIdentity = _state.LogIdentity };
+        }
+
+        if (_state.IsUnfounded)
+        {
+            RaftOptions options = _state.Options;
+            introduction = introduction with { ComparesFiles = true, DefersFounding = options.DefersFounding, File = options.FoundingFile };
         }
 
         if (_state.IsUnfounded && _state.Options.VetoesFounding)

@@ -25,4 +25,15 @@ public sealed record Introduction(Term Term, ulong Context, bool Asks, Immutable
 
     /// <summary>The sender is empty, and has <see cref="RaftOptions.VetoesFounding"/>. Its list is then empty too.</summary>
     public bool VetoesFounding { get; init; }
+
+    /// <summary>
+    /// The sender is empty, and says whether it has a file to import. Releases up to 0.7.0 do not, so any of them may have one.
+    /// </summary>
+    public bool ComparesFiles { get; init; }
+
+    /// <summary>The sender is empty, and has <see cref="RaftOptions.DefersFounding"/>.</summary>
+    public bool DefersFounding { get; init; }
+
+    /// <summary>The <see cref="RaftOptions.FoundingFile"/> of an empty sender.</summary>
+    public FoundingFile? File { get; init; }
 }

@@ -51,6 +51,7 @@ internal static class PlainImport
             return new LoadedFile(() => new SqliteStore(folder, new StateConnection(), StoreOptions.Default), copy.Hash)
             {
                 Version = PlainExport.VersionOf(source),
+                Header = HeaderField.All.Aggregate(0UL, (numbers, header) => (numbers << 32) | (uint)target.Number(header.ReadSql)),
                 Tables = SchemaObject.CountTables(all),
                 Rows = copy.Rows,
             };

@@ -115,6 +115,12 @@ internal sealed class RolloutWatch(RaftStreams node, IHostOperations operations)
             finding = Finding.Other;
         }
 
+        if (stream.Link.Status.FileDifference is not null && !local.Any(ServesApplication))
+        {
+            // No deployment resolves this. But a wrong file for an added stream must not take out the nodes of a cluster that serves.
+            finding = Finding.Other;
+        }
+
         MemberReport? dropped = finding == Finding.NotDeployed ? FindDropped(stream.NodeId, peers) : null;
         finding = dropped is null ? finding : Finding.ReplacesAnother;
         if (!_findings.TryGetValue(stream, out var known) || known.Finding != finding)
@@ -139,6 +145,10 @@ internal sealed class RolloutWatch(RaftStreams node, IHostOperations operations)
         stream.Link.Status.AwaitsRollout = finding is Finding.NotDeployed or Finding.PeerRunsNoStreams;
         return true;
     }
+
+    /// <summary>The library's own streams, such as <c>raft-keys</c>, are ready at a first start too, and prove nothing.</summary>
+    private static bool ServesApplication(StreamStatus member) =>
+        member.IsReady && member.Name?.StartsWith("raft-", StringComparison.Ordinal) != true;
 
     private static IEnumerable<string> PeersOf(RaftStream stream, StreamStatus status) =>
         stream.Definition.Members.Concat(status.Membership.Members).DistinctBy(member => member.Id)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting;
@@ -20,7 +21,10 @@ public sealed class HostedImportSpec : IAsyncLifetime
     private readonly AsyncLocal<string> _file = new();
     private HostCluster _cluster = null!;
     private ShopBuild _build = new();
-    private int _version = 1;
+    private string? _other;
+
+    /// <summary>Null to declare the stream without an import.</summary>
+    private int? _version = 1;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -99,24 +103,92 @@ public sealed class HostedImportSpec : IAsyncLifetime
         int Logged(string text) => _cluster.Log.Count(line => $"{line.Message}".Contains(text, StringComparison.Ordinal));
     }
 
-    [Fact]
-    public async Task Founders_with_different_files_must_never_answer_differently()
+    [Theory]
+    [InlineData("UPDATE sales SET amount = 0;", 1)]
+    [InlineData("PRAGMA user_version = 7;", 1)]
+    [InlineData("", 0)]
+    public async Task Founders_with_different_files_must_refuse_until_those_are_corrected(string change, int version)
     {
         Create(3);
-        Give(Sales, 1, 2);
-        Give($"{Sales} UPDATE sales SET amount = 0;", 3);
+        Give(Sales, 1);
+        Give(Sales + change, 2, 3);
+        await _cluster.StartAsync(1);
+        _version = version;
+        await Task.WhenAll(_cluster.StartAsync(2), _cluster.StartAsync(3));
+
+        const string Named = "different files to import \\(node 1: 2 rows, version 1.*; nodes 2,3: 2 rows.*Replace or remove";
+        foreach (int node in _cluster.Founders)
+        {
+            StreamStatus status = await Member(node).UntilAsync(status => Regex.IsMatch(status.HealthReason ?? "", Named));
+            Assert.Equal((false, Term.Zero), (status.IsReady, status.Term));
+        }
+
+        Assert.Matches(Named, (await _cluster.DiagnoseAsync())!.Problem);
+        await _cluster.WarnedAsync("different files to import");
+
+        // The same content in other bytes, and no file at all.
+        await _cluster.StopAsync(2, 3);
+        Give($"PRAGMA page_size = 512; CREATE TABLE dropped (x); {Sales} DROP TABLE dropped;", 2);
+        File.Delete(FileOf(3));
+        _version = 1;
+        await Task.WhenAll(_cluster.StartAsync(2), _cluster.StartAsync(3));
+        await SellAsync(3, 100);
+        Assert.Equal((long[])[111, 111, 111], await Task.WhenAll(_cluster.Founders.Select(SoldAsync)));
+        await Poll.UntilAsync(async () => await _cluster.DiagnoseAsync() is null);
+    }
+
+    [Fact]
+    public async Task File_that_is_replaced_after_the_comparison_must_not_be_imported()
+    {
+        Create(2);
+        Give(Sales, 1);
+        Give($"{Sales} DELETE FROM sales;", 2);
         await _cluster.StartAllAsync();
+        await Member(1).UntilAsync(status => status.HealthReason?.Contains("different files", StringComparison.Ordinal) == true);
 
-        // Node 3 is another history, unless it was slow enough to find the stream founded, or so fast that the others did.
-        await Poll.UntilAsync(() => _cluster.HasLogged("separately founded") || _cluster.HasLogged("because the stream exists already"));
-        await Poll.UntilAsync(async () => (await ReadyAsync()).Length >= 2);
-        Assert.Single((await Task.WhenAll((await ReadyAsync()).Select(SoldAsync))).Distinct());
+        Give($"{Sales} INSERT INTO sales VALUES (3, 100, '');", 1);
+        await _cluster.StopAsync(2);
+        Give(Sales, 2);
+        await _cluster.StartAsync(2);
 
-        async Task<int[]> ReadyAsync() =>
-        [
-            .. (await Task.WhenAll(_cluster.Running.Select(node => Member(node).GetStatusAsync())))
-                .Where(status => status.IsReady).Select(status => (int)status.Node.Value),
-        ];
+        // Node 2 may have imported what both had agreed on. Either way, node 1 reports its new file.
+        StreamStatus waiting =
+            await Member(1).UntilAsync(status => status.HealthReason?.Contains("3 rows", StringComparison.Ordinal) == true);
+        Assert.Equal(LogIndex.Zero, waiting.CommitIndex);
+        Assert.False(_cluster.HasLogged("with 3 rows"));
+        Assert.Contains("3 rows", (await _cluster.DiagnoseAsync())!.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Founders_without_the_call_must_get_the_file_of_the_one_that_has_it()
+    {
+        Create(3);
+        Give(Sales, 1);
+        await _cluster.StartAsync(1);
+        _version = null;
+        await Task.WhenAll(_cluster.StartAsync(2), _cluster.StartAsync(3));
+        await SellAsync(2, 100);
+        Assert.Equal(111, await SoldAsync(3));
+    }
+
+    [Theory]
+    [InlineData("raft-keys", false)]
+    [InlineData("stock", true)]
+    public async Task Different_files_must_keep_nodes_unready_unless_the_application_serves_another_stream(string other, bool isReady)
+    {
+        _other = other;
+        Create(2);
+        Give(Sales, 1);
+        Give($"{Sales} DELETE FROM sales;", 2);
+        await _cluster.StartAsync(1);
+        await _cluster.StartAsync(2);
+        await Elections.ElectAsync([.. _cluster.Founders.Select(node => _cluster.System(node).GetRaftStream(other))]);
+        await _cluster.WarnedAsync("different files to import");
+
+        // A stream that only waits for a deployment would be known as such after a few election timeouts.
+        await Task.Delay(isReady ? TimeSpan.Zero : 6 * Member(1).Link.Settings.ElectionTimeoutMax);
+        await Member(1).UntilAsync(status => status.AwaitsRollout == isReady && status.HealthReason is { } reason
+            && reason.StartsWith("the founders have different files", StringComparison.Ordinal));
     }
 
     private void Create(int founders) => _cluster = new HostCluster(
@@ -138,9 +210,18 @@ public sealed class HostedImportSpec : IAsyncLifetime
         {
             akka.WithRaftStream<Shop>("shop", stream => stream.ImportFrom(file, version: 1));
         }
+        else if (_version is { } version)
+        {
+            akka.WithRaftStream<Shop>("shop", stream => stream.ImportFrom(file, version));
+        }
         else
         {
-            akka.WithRaftStream<Shop>("shop", stream => stream.ImportFrom(file, _version));
+            akka.WithRaftStream<Shop>("shop");
+        }
+
+        if (_other is not null)
+        {
+            akka.WithRaftStream<Shop>(_other);
         }
     }
 

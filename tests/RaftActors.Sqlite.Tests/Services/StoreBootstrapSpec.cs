@@ -41,6 +41,30 @@ public sealed class StoreBootstrapSpec
     }
 
     [Fact]
+    public async Task Members_that_were_prepared_with_different_rows_must_be_reported_without_a_write()
+    {
+        await using ShopCluster cluster =
+            ShopCluster.Of<Shop>(3, "state-check-interval = 100ms, election-timeout-min = 400ms, election-timeout-max = 800ms");
+        cluster.Prepare = system =>
+        {
+            NodeId node = new RaftSettings(system.Settings.Config).NodeId;
+            string orders = $"CREATE TABLE orders (total); INSERT INTO orders VALUES ({(node.Value == 1 ? 1000 : 1)})";
+            string file = Plain.Music.Create(cluster.Folder.File($"{node}.db"), orders);
+            return RaftBootstrap.RunAsync(system, new BootstrapOptions
+            {
+                Id = RaftStreamOptions.IdOf(ShopCluster.Stream),
+                NodeId = node,
+                Members = cluster.Members,
+                StateMachine = TypedStreams.StateMachineOf(system, () => new ShopImport($"Data Source={file};Pooling=false")),
+            });
+        };
+        await cluster.StartAllAsync();
+
+        await cluster.Member(1).UntilAsync(status => status.Health == StreamHealth.Diverged);
+        await Poll.UntilAsync(async () => (await cluster.DiagnoseAsync())?.Problem.Contains("diverged", StringComparison.Ordinal) == true);
+    }
+
+    [Fact]
     public async Task Bootstrap_must_import_without_an_index_and_may_stay_in_the_program()
     {
         await using ShopCluster cluster = ShopCluster.Of<Shop>(1);

@@ -139,7 +139,7 @@ public sealed class RaftSettingsSpec
             nameof(RaftOptions.CommitNoticesAfterApply), nameof(RaftOptions.FirstLeader), nameof(RaftOptions.Incarnation),
             nameof(RaftOptions.Identifies), nameof(RaftOptions.RandomSeed), nameof(RaftOptions.ElectionOrder),
             nameof(RaftOptions.StoresFounding), nameof(RaftOptions.EpochTerm), nameof(RaftOptions.FoundsInEpoch),
-            nameof(RaftOptions.DefersFounding), nameof(RaftOptions.VetoesFounding),
+            nameof(RaftOptions.DefersFounding), nameof(RaftOptions.VetoesFounding), nameof(RaftOptions.FoundingFile),
         ];
         StreamSettings defaults = new RaftSettings(RaftSettings.Reference()).StreamDefaults;
         StreamSettings others = defaults with { };

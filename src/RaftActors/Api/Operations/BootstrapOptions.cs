@@ -37,4 +37,7 @@ public sealed record BootstrapOptions
 
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c>, of which <c>snapshot-block-bytes</c> and <c>snapshot-timeout</c> matter here; null for none.</summary>
     public Config? Settings { get; init; }
+
+    /// <summary>The stream's identity, if it follows from a file; unset to let the first leader draw one.</summary>
+    internal StreamIdentity Identity { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
@@ -64,7 +65,8 @@ public static class RaftBootstrap
     /// <param name="lastLogIndex">The last log index that the state covers; 0 for an empty state machine.</param>
     /// <param name="state">
     /// What the state machine reads with <see cref="IStateMachine.LoadSnapshotAsync"/>, to its end: the state that becomes the first
-    /// snapshot. Pass it if and only if <paramref name="lastLogIndex"/> is above 0.
+    /// snapshot. Pass it if and only if <paramref name="lastLogIndex"/> is above 0. Every member must get the same bytes and index:
+    /// the stream's identity follows from them, so others make a separate history.
     /// </param>
     /// <param name="cancellationToken">
     /// Cancels the operation. What was written by then may have to be deleted before another attempt.
@@ -98,7 +100,20 @@ public static class RaftBootstrap
             throw new RaftConfigurationException($"{configured.Path}.join", "on", "must be off: a member that joins gets everything from the others, and its storage stays empty until then");
         }
 
-        IStateMachine? machine = state is null ? null : await LoadAsync(definition, configured.StateMachine, state, cancellationToken).ConfigureAwait(false);
+        IStateMachine? machine = null;
+        StreamIdentity identity = default;
+        if (state is not null)
+        {
+            using SHA256 hash = SHA256.Create();
+            CryptoStream hashed = new(state, hash, CryptoStreamMode.Read, leaveOpen: true);
+            await using (hashed.ConfigureAwait(false))
+            {
+                machine = await LoadAsync(definition, configured.StateMachine, hashed, cancellationToken).ConfigureAwait(false);
+            }
+
+            identity = StreamIdentity.Draw(FileBootstrap.Fingerprint($"{id} {Convert.ToHexString(hash.Hash!)} {lastLogIndex}"));
+        }
+
         await RunAsync(
             system,
             new BootstrapOptions
@@ -110,6 +125,7 @@ public static class RaftBootstrap
                 LastLogIndex = lastLogIndex,
                 StateMachine = machine is null ? null : () => machine,
                 Settings = definition.Settings,
+                Identity = identity,
             },
             cancellationToken).ConfigureAwait(false);
     }
@@ -181,7 +197,7 @@ public static class RaftBootstrap
 
         try
         {
-            StreamMembership membership = new(options.Members, default, options.Quorum);
+            StreamMembership membership = new(options.Members, default, options.Quorum) { Identity = options.Identity };
             return membership.Voters.IsEmpty ? throw new RaftConfigurationException(key, null, "must contain a voter") : membership;
         }
         catch (ArgumentException e)

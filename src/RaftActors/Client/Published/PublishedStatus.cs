@@ -202,10 +202,22 @@ internal sealed class PublishedStatus(StreamContext stream)
     public FoundingVeto? Veto { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>
-    /// Set when the node's actor ends so that the stream's initial file is imported before the actor's next run. Cleared during that run's
-    /// start, or if the import fails.
+    /// Set when the node's actor ends so that the stream's initial file is read before the actor's next run. Cleared during that run's
+    /// start, or if the file cannot be imported.
     /// </summary>
     public bool IsImportDue { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>
+    /// While <see cref="IsImportDue"/>: true if the other founders have consented to the import, false if the file is read only to compare
+    /// it with theirs.
+    /// </summary>
+    public bool IsImportAgreed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The content of the stream's initial file when it was last read for a comparison; null if it has not been.</summary>
+    public FoundingFile? ComparedFile { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Which files to import differ, and the remedy. Null unless the member is empty, and waits for that reason.</summary>
+    public string? FileDifference { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>A description of what the running import is doing, for the member's status; null if none runs.</summary>
     public string? ImportProgress { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }

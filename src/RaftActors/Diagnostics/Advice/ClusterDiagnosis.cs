@@ -14,6 +14,7 @@ internal sealed class ClusterDiagnosis
     [
         static cluster => cluster.TwoHistories(),
         static cluster => cluster.OldDisks(),
+        static cluster => cluster.DifferentFiles(),
         static cluster => cluster.NoGoodDisk(),
         static cluster => cluster.NoQuorum(),
         static cluster => cluster.NoDataLeft(),
@@ -102,10 +103,16 @@ internal sealed class ClusterDiagnosis
             First = sides.Any(static side => side.Any(static m => m.Leader != 0))
                 ? "Choose the history to keep. If a restore has not reached all nodes, give the others the same Raft:RestoreUntil. "
                     + "Otherwise stop the nodes of the other history, move their data aside, and run this command again."
-                : "If the nodes were restored, they got different moments or files. Restart all with the same new Raft:RestoreUntil.",
+                : "If the nodes were restored, they got different moments or files. Restart all with the same new Raft:RestoreUntil. "
+                    + "If they were given different files to import, move their data aside, and import the same file on all.",
             Loses = "the writes of the history that you give up.",
         };
     }
+
+    /// <summary>The member's own reason names the nodes and the remedy, so it is shown in full.</summary>
+    private Diagnosis? DifferentFiles() => _facts.Declared.FirstOrDefault(MemberFaults.HasOtherFile) is { HealthReason: { } reason } member
+        ? new(Sentence($"stream {member.Name}: {reason}"))
+        : null;
 
     private Diagnosis? NoGoodDisk()
     {

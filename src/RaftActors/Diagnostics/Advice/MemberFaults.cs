@@ -52,6 +52,10 @@ internal static partial class MemberFaults
     /// <summary>It lacks entries that the backups have, whether or not it ever had them.</summary>
     public static bool IsBehindBackups(MemberReport member) => AwaitsEntries(member) || Says(member, BehindBackups);
 
+    /// <summary>It is empty, and waits because a file to import differs from another founder's, or from the stream.</summary>
+    public static bool HasOtherFile(MemberReport member) =>
+        member.LastIndex == 0 && (Says(member, "have different files to import") || Says(member, "was not founded with the file"));
+
     /// <summary>Its cluster replaces an empty disk by itself.</summary>
     public static bool AwaitsHealing(MemberReport member) => Says(member, "A leader heals it");
 

@@ -37,6 +37,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWa
         }
 
         node.Link.Status.IsImportDue = false;
+        node.Link.Status.FileDifference = null;
     }
 
     /// <summary>Carries out an effect if it is about identities.</summary>
@@ -69,6 +70,12 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWa
                 return true;
             case Effect.FoundingDue:
                 OnFoundingDue(node.Link.Definition.Import!);
+                return true;
+            case Effect.FileComparisonDue:
+                ReadFile(isAgreed: false, $"{node.Link.Definition.Import!.Path} is read, to compare it with the other founders' data");
+                return true;
+            case Effect.FilesCompared compared:
+                OnFilesCompared(compared.Difference);
                 return true;
             case Effect.CommittedEntryDisputed disputed:
                 node.Fail(disputed.Reason, new CommittedEntryDisputedException(disputed.Reason));
@@ -104,6 +111,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWa
     private void OnFounded(Founding founding, IReadOnlyList<NodeId> absent)
     {
         vetoes.OnFounded();
+        node.Link.Status.FileDifference = null;
         channels.Adopt(node.Core.Membership);
         NoteUnusedFile();
         if (founding is { IsExact: true, Joins: false })
@@ -126,19 +134,33 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWa
 
     private void OnFoundingDue(FileImport import)
     {
-        if (node.IsEnding)
-        {
-            return;
-        }
-
         if (import.Exists)
         {
-            node.Link.Status.IsImportDue = true;
-            node.Restart($"the stream is new, so {import.Path} is imported");
+            ReadFile(isAgreed: true, $"the stream is new, so {import.Path} is imported");
         }
-        else if (node.Link.Definition.Members.Length == 1)
+        else if (node.Link.Definition.Members.Length == 1 && !node.IsEnding)
         {
             node.Fail($"{import.WhyMissing}. Provide the file, or remove importFrom or ImportFrom to start empty", null);
+        }
+    }
+
+    /// <summary>Ends this run of the node, because the file is loaded in the member's folder, and imported into its journal.</summary>
+    private void ReadFile(bool isAgreed, string reason)
+    {
+        if (!node.IsEnding)
+        {
+            node.Link.Status.IsImportAgreed = isAgreed;
+            node.Link.Status.IsImportDue = true;
+            node.Restart(reason);
+        }
+    }
+
+    private void OnFilesCompared(string? difference)
+    {
+        node.Link.Status.FileDifference = difference;
+        if (difference is not null)
+        {
+            ImportLogLines.FilesDiffer(node.Log, Id, Me, difference);
         }
     }
 

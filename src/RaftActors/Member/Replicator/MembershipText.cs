@@ -64,6 +64,7 @@ internal static class MembershipText
     {
         _ when core.WhyNotFounded is null => null,
         { Status.Veto: { } veto } => veto.Reason,
+        { Status.FileDifference: { } difference } => difference,
         { Definition.Import: { Exists: false } import } => $"the stream waits for a node that has its data: {import.WhyMissing}",
         _ => core.WhyNotFounded,
     };
@@ -77,6 +78,11 @@ internal static class MembershipText
         if (!link.Status.AwaitsRollout || !core.Leader.IsNone)
         {
             return null;
+        }
+
+        if (link.Status.FileDifference is { } difference)
+        {
+            return difference;
         }
 
         string? whyNotFounded = link.Status.Veto?.Reason ?? core.WhyNotFounded;

@@ -54,8 +54,19 @@ internal sealed class FileBootstrap(string memberFolder) : IDisposable
     /// Follows from the data, so founders that were given different files never exchange an entry. It also keeps an empty member from being
     /// elected once it has met one of them.
     /// </summary>
-    public StreamIdentity IdentityOf(StreamId stream) => StreamIdentity.Draw(BinaryPrimitives.ReadUInt64LittleEndian(
-        SHA256.HashData(Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{stream} {File.Hash} {Version}")))));
+    public StreamIdentity IdentityOf(StreamId stream) => StreamIdentity.Draw(Describe(stream).Fingerprint);
+
+    /// <summary>What the founders compare. Files with the same content have the same fingerprint, whatever their bytes are.</summary>
+    public FoundingFile Describe(StreamId stream)
+    {
+        // The identity takes the upper 24 bits, and has to stay what earlier releases have made of the same file.
+        ulong header = Fingerprint($"{File.Header}") >> 24;
+        return new((Fingerprint($"{stream} {File.Hash} {Version}") ^ header) | 1, Version, File.Rows);
+    }
+
+    /// <summary>Hashes a text in the same way on all nodes.</summary>
+    public static ulong Fingerprint(FormattableString text) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString(CultureInfo.InvariantCulture))));
 
     public async Task SaveAsync(Stream content, CancellationToken cancellation)
     {

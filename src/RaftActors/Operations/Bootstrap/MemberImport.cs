@@ -8,7 +8,10 @@ using RaftActors.Internal.Members.FsmCaller.Typed;
 
 namespace RaftActors.Internal.Operations.Bootstrap;
 
-/// <summary>Imports the file of a declared stream, between two runs of its node: the first has found that no other node holds it.</summary>
+/// <summary>
+/// Reads the file of a declared stream, between two runs of its node. It imports the file if the first run has found that no other node
+/// holds the stream or has another file. Otherwise it only describes the file, for the next run to compare, and writes nothing.
+/// </summary>
 internal sealed class MemberImport(ActorSystem system, StreamLink member, NodeEnvironment environment, ILoggingAdapter log)
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(5);
@@ -23,6 +26,16 @@ internal sealed class MemberImport(ActorSystem system, StreamLink member, NodeEn
         (IImportsFiles engine, int version) = EngineAndVersion();
         using FileBootstrap file = new(folder) { GivenVersion = version, OnProgress = Show };
         await file.LoadAsync(engine, _import.Path, founders, cancellation).ConfigureAwait(false);
+        FoundingFile found = file.Describe(member.Id);
+
+        // The others have consented to the content that was compared, and the file may have been replaced since.
+        bool hasChanged = member.Status.ComparedFile is { } compared && compared != found;
+        if (!member.Status.IsImportAgreed || hasChanged)
+        {
+            member.Status.ComparedFile = found;
+            return;
+        }
+
         (string, string) plugins = (environment.JournalPlugin, environment.SnapshotPlugin);
         await MemberBootstrap.ImportAsync(system, member.Id, member.Self, founders, member.Settings, plugins, file, cancellation)
             .ConfigureAwait(false);
@@ -52,7 +65,8 @@ internal sealed class MemberImport(ActorSystem system, StreamLink member, NodeEn
 
     private void Show(string activity)
     {
-        string progress = member.Status.ImportProgress = $"importing {_import.Path}: {activity}";
+        string verb = member.Status.IsImportAgreed ? "importing" : "comparing";
+        string progress = member.Status.ImportProgress = $"{verb} {_import.Path}: {activity}";
         if (environment.Clock.Now is var now && now - _loggedAt >= LogInterval)
         {
             _loggedAt = now;

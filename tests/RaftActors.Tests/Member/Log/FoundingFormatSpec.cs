@@ -20,6 +20,10 @@ public sealed class FoundingFormatSpec
         "050000000000000007000000efcdab00130000000101000100000000000000000300683a3100000200000003130000000101000100000000"
         + "000000000300683a310000";
 
+    private const string BodyWithFile =
+        "05000000000000007300000000000000050000000100000000130000000101000100000000000000000300683a310000"
+        + "8977665544332211030000000900000000000000";
+
     private static readonly StreamMembership Founders = new([new Member(new NodeId(1), MemberKind.Voter, "h:1")]);
     private static readonly Founding Sample = new(new NodeId(2), Founders, IsExact: true, Joins: true);
 
@@ -63,6 +67,27 @@ public sealed class FoundingFormatSpec
         Assert.Equal("05000000000000000b000000", Convert.ToHexStringLower(body.Span[..12]));
         Assert.True(IntroductionBody.TryDecode(header, body.Span, out PeerMessage? message, out _));
         Assert.True(Assert.IsType<Introduction>(message).VetoesFounding);
+    }
+
+    [Fact]
+    public void Introduction_must_carry_a_file_to_import_and_show_earlier_releases_no_list()
+    {
+        FoundingFile file = new(0x1122334455667789, Version: 3, Rows: 9);
+        Introduction sent =
+            new(Term.Zero, 5, Asks: true, []) { Membership = Founders, ComparesFiles = true, DefersFounding = true, File = file };
+        PeerFrame frame = IntroductionBody.Encode(sent, new StreamId(0), new NodeId(2), new NodeId(1), default);
+        Assert.True(PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out _));
+        Assert.Equal(BodyWithFile, Convert.ToHexStringLower(body.Span));
+        Assert.True(IntroductionBody.TryDecode(header, body.Span, out PeerMessage? message, out _));
+        Introduction read = Assert.IsType<Introduction>(message);
+        Assert.Equal((true, true, file, "voters 1"), (read.ComparesFiles, read.DefersFounding, read.File, read.Membership!.ToString()));
+        Assert.All(Enumerable.Range(0, body.Length), n => Assert.False(IntroductionBody.TryDecode(header, body.Span[..n], out _, out _)));
+
+        // Release 0.7.0 reads the lower four flags.
+        byte[] known = body.ToArray();
+        known[8] &= 0x0F;
+        Assert.True(IntroductionBody.TryDecode(header, known, out message, out _));
+        Assert.Empty(Assert.IsType<Introduction>(message).Membership!.Members);
     }
 
     private static void MustBeSample(Founding? read)

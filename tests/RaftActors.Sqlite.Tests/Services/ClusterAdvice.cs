@@ -1,0 +1,21 @@
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Sqlite.Tests.Services;
+
+internal static class ClusterAdvice
+{
+    /// <summary>The problem that <c>raftactors status</c> would end with; null for none.</summary>
+    public static async Task<Diagnosis?> DiagnoseAsync(this HostCluster cluster)
+    {
+        List<(string, IReadOnlyList<MemberReport>?)> answers = [];
+        foreach (int node in cluster.Founders)
+        {
+            IEnumerable<StreamStatus> members = await RaftStreams.Get(cluster.System(node)).GetStatusAsync();
+            answers.Add((cluster.Address(node), [.. members.Select(MemberReport.Of)]));
+        }
+
+        return ClusterDiagnosis.Of(answers, "", default);
+    }
+}
