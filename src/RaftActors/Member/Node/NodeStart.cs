@@ -308,6 +308,7 @@ internal sealed class NodeStart(
             EpochTerm = Epochs.Begin(environment.Clock.Date, Term.Zero, definition.CatalogIndex),
             FoundsInEpoch = definition.StartsAtDate,
             DefersFounding = definition.Import is not null,
+            FoundingFile = definition.Import is { Exists: true } ? node.Link.Status.ComparedFile ?? FoundingFile.Unread : null,
             VetoesFounding = _vetoCheck?.Veto is not null,
             ElectionOrder = node.Link.Id.Value + 1UL,
         };
