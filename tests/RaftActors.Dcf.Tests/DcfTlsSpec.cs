@@ -93,7 +93,7 @@ public sealed class DcfTlsSpec : IAsyncLifetime
 
     private async Task StartAsync(uint id)
     {
-        TestNode node = _nodes[id - 1] = _cluster.Create(id);
+        TestNode node = _nodes[id - 1] = _cluster.Create(id, more: "raft-actors.stream-defaults.wait-for-all-founders = off");
         await TestCertificates.SetAsync(node.Dcf, _cluster.Folder.Path, id);
         await node.Dcf.StartAsync(id, _cluster.ThreeNodes);
     }

@@ -65,8 +65,8 @@ public sealed class BackupToolSpec
             1, node => node.DataPath = fresh.Folder.File("data/1"), akka => akka.WithRaftStream<Tally>(Visits));
         IServiceProvider second = await fresh.StartAsync(akka =>
         {
-            fresh.WithRaft(akka, 2);
-            akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file], new() { Purpose = RestorePurpose.Production }))
+            fresh.WithRaft(akka, 2, node => node.RestoreAs = "production");
+            akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [file]))
                 .WithRaftStream<Counter>("stock");
             akka.WithRaftStream<Tally>(Visits);
         });

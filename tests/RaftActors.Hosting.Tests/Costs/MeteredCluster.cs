@@ -14,7 +14,9 @@ internal sealed class MeteredCluster : IAsyncDisposable
 
     public MeteredCluster(Action<IHostApplicationBuilder>? services = null, Action<AkkaConfigurationBuilder>? streams = null)
     {
-        Hosts = new(3, services, streams) { Timeouts = InProcessCluster.ProductDefaults, Settings = CountingMailbox.Hocon };
+        // Temporary folders repeat in virtual time, so the host must keep no record of them.
+        string settings = $"{CountingMailbox.Hocon}\nraft-actors.development = on";
+        Hosts = new(3, services, streams) { Timeouts = InProcessCluster.ProductDefaults, Settings = settings };
         foreach (int node in Hosts.Founders)
         {
             Drive drive = new(Hosts.DataOf(node)) { RemembersSyncs = false };

@@ -19,7 +19,10 @@ public sealed class RestoredTokenSpec : IDisposable
     [Fact]
     public async Task Catalog_that_is_founded_while_a_node_is_down_must_have_small_tokens()
     {
-        await using VirtualHosts cluster = new(3, builder => AddCatalog(builder.Services));
+        await using VirtualHosts cluster = new(3, builder => AddCatalog(builder.Services))
+        {
+            Settings = "raft-actors.stream-defaults.wait-for-all-founders = off",
+        };
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
         await cluster.Catalog(1).CreateAsync("ann", [new(1), new(2)]);
         await cluster.StartAsync(3);

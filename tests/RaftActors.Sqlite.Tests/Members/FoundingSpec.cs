@@ -10,7 +10,8 @@ public sealed class FoundingSpec
     [Fact]
     public void First_query_must_wait_for_the_schema()
     {
-        using LocalCluster cluster = new(3, () => new Ledger(), seed: 1);
+        using LocalCluster cluster =
+            new(new LocalClusterOptions { TypedStateMachine = _ => new Ledger(), Seed = 1, Settings = "wait-for-all-founders = off" });
 
         // The leader gives an absent founder some time to report its version.
         cluster.Crash(new NodeId(3));

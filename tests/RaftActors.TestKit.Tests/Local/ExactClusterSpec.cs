@@ -16,7 +16,7 @@ public sealed class ExactClusterSpec
         using LocalCluster cluster = new(new LocalClusterOptions
         {
             TypedStateMachine = _ => new Hall(),
-            Settings = running == 2 ? "wait-for-all-founders = off" : null,
+            Settings = $"wait-for-all-founders = {(running == 2 ? "off" : "on")}",
         });
         if (running == 2)
         {

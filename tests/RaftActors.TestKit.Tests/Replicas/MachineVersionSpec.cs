@@ -56,7 +56,7 @@ public sealed class MachineVersionSpec
     [InlineData(7UL, 5, 2)]
     public void New_stream_must_use_its_founders_version_for_the_first_commands(ulong seed, int members, int absent)
     {
-        using LocalCluster cluster = Start(seed, _ => new Ledger(2), members: members);
+        using LocalCluster cluster = Start(seed, _ => new Ledger(2), "wait-for-all-founders = off", members);
         cluster.Members.TakeLast(absent).ToList().ForEach(m => cluster.Crash(m));
         cluster.RunUntil(() => cluster.Leader is not null);
 

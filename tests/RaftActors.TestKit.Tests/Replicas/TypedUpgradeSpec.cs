@@ -40,7 +40,7 @@ public sealed class TypedUpgradeSpec
     [InlineData(2U)]
     public void First_command_of_a_new_stream_must_have_the_current_format_with_two_of_three_members(uint member)
     {
-        using LocalCluster cluster = Start(4, _ => new Ledger());
+        using LocalCluster cluster = Start(4, _ => new Ledger(), "wait-for-all-founders = off");
         cluster.Crash(Three);
         cluster.RunUntil(() => cluster.Leader is not null);
 

@@ -140,6 +140,7 @@ public sealed class RaftSettingsSpec
             nameof(RaftOptions.Identifies), nameof(RaftOptions.RandomSeed), nameof(RaftOptions.ElectionOrder),
             nameof(RaftOptions.StoresFounding), nameof(RaftOptions.EpochTerm), nameof(RaftOptions.FoundsInEpoch),
             nameof(RaftOptions.DefersFounding), nameof(RaftOptions.VetoesFounding), nameof(RaftOptions.FoundingFile),
+            nameof(RaftOptions.BeginsEpoch), nameof(RaftOptions.Forgotten), nameof(RaftOptions.KnownCommitted),
         ];
         StreamSettings defaults = new RaftSettings(RaftSettings.Reference()).StreamDefaults;
         StreamSettings others = defaults with { };
