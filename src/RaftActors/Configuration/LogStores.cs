@@ -18,6 +18,9 @@ internal static class LogStores
     public const string AkkaMemoryJournal = "akka.persistence.journal.inmem";
     public const string AkkaLocalSnapshots = "akka.persistence.snapshot-store.local";
 
+    /// <summary>The plugin that streams use in place of <see cref="AkkaLocalSnapshots"/>, which syncs the same files.</summary>
+    public const string SyncedLocalSnapshots = "raft-actors.snapshot-store.local";
+
     // The reference.conf of Akka.Persistence sets it, and an application has no reason to.
     private const string AkkaMark = "akka.persistence.no-snapshot-store.class";
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
 using RaftActors.Internal.Client.Published;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.FsmCaller.Stores;
@@ -63,7 +64,7 @@ internal sealed class NodeStart(
     public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
 
     private bool HasChosenSnapshotStore =>
-        environment.Settings.SnapshotPlugin.Length > 0 || environment.SnapshotPlugin is not ("" or SyncedLocalSnapshotStore.PluginId);
+        environment.Settings.SnapshotPlugin.Length > 0 || environment.SnapshotPlugin is not ("" or LogStores.SyncedLocalSnapshots);
 
     private bool IsOnDisk => node.Link.Status.IsOnDisk;
 

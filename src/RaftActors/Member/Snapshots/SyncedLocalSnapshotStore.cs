@@ -13,7 +13,6 @@ namespace RaftActors.Internal.Members.Snapshots;
 /// </summary>
 internal sealed class SyncedLocalSnapshotStore : LocalSnapshotStore
 {
-    public const string PluginId = "raft-actors.snapshot-store.local";
     public const string FolderKey = LogStores.AkkaLocalSnapshots + ".dir";
 
     private readonly string _folder = Path.GetFullPath(FolderOf(Context.System.Settings.Config));

@@ -4,7 +4,6 @@ using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Members.Snapshots;
 
 namespace RaftActors.Internal.Members.Log.Databases;
 
@@ -29,7 +28,7 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
 
     /// <summary>The same of their snapshot store.</summary>
     public string SnapshotPlugin => LogStores.SnapshotsOf(system.Settings.Config) == LogStores.AkkaLocalSnapshots
-        ? SyncedLocalSnapshotStore.PluginId
+        ? LogStores.SyncedLocalSnapshots
         : SqlPlugin.IdForStreams(system.Settings.Config, settings.SnapshotPlugin, SqlPlugin.SnapshotStoreKey);
 
     private IEnumerable<SqlPlugin> Plugins => new[]
