@@ -17,7 +17,9 @@ public sealed class AdmissionSpec : IAsyncLifetime
 
     private readonly InProcessCluster _cluster = new(1) { Journal = InProcessCluster.ProductDefaults };
 
-    private string Record => Assert.Single(Directory.GetFiles(_cluster.Folder.File("host1"), "*.txt", SearchOption.AllDirectories));
+    private string[] Records => Directory.GetFiles(_cluster.Folder.File("host1"), "*.txt", SearchOption.AllDirectories);
+
+    private string Record => Assert.Single(Records);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -147,14 +149,42 @@ public sealed class AdmissionSpec : IAsyncLifetime
         Assert.Equal([Path.Combine(_cluster.DataOf(1), "log"), $"node 1 at app@{_cluster.Address(1)}"], lines[2..]);
     }
 
-    [Fact]
-    public async Task Another_path_must_not_hide_the_data_at_the_former_one()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Another_path_must_not_hide_the_data_of_the_former_one(bool isOutOfSight)
     {
         await FoundAsync();
+        if (isOutOfSight)
+        {
+            Directory.Move(_cluster.DataOf(1), _cluster.Folder.File("elsewhere"));
+        }
 
-        RaftStream moved = await StartAsync($"raft-actors.journal.wal.directory = {TestHocon.Quote(_cluster.Folder.File("release2"))}");
+        await MustNotServeAsync(await StartAsync(LogIn("release2")), $"has had data in {Path.Combine(_cluster.DataOf(1), "log")}");
+    }
 
-        await MustNotServeAsync(moved, $"{Path.Combine(_cluster.DataOf(1), "log")} holds a write-ahead log that it does not use");
+    [Fact]
+    public async Task A_node_must_not_return_to_the_folder_that_its_data_was_copied_from()
+    {
+        await FoundAsync();
+        string former = Record;
+        File.SetLastWriteTimeUtc(former, DateTime.UnixEpoch);
+        string copy = Directory.CreateDirectory(_cluster.Folder.File("copy")).FullName;
+        foreach (string file in Directory.GetFiles(Path.Combine(_cluster.DataOf(1), "log")))
+        {
+            File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
+        }
+
+        LogIndex latest = await WriteAndStopAsync(await StartAsync(LogIn("copy")));
+        await Poll.UntilAsync(() => Records.Length == 2);
+        StreamStartException refusal = await Assert.ThrowsAsync<StreamStartException>(() => StartAsync());
+        Assert.Contains($"has run with {copy} since", refusal.Message, StringComparison.Ordinal);
+        await _cluster.StopAsync(1);
+
+        // Data that is moved back leaves no doubt.
+        TemporaryFolder.Delete(Path.Combine(_cluster.DataOf(1), "log"));
+        Directory.Move(copy, Path.Combine(_cluster.DataOf(1), "log"));
+        Assert.True(latest < await WriteAndStopAsync(await StartAsync()));
     }
 
     [Fact]
@@ -246,6 +276,8 @@ public sealed class AdmissionSpec : IAsyncLifetime
         Assert.Equal((false, EntryId.Zero), (status.IsReady, status.LastEntry));
     }
 
+    private string LogIn(string folder) => $"raft-actors.journal.wal.directory = {TestHocon.Quote(_cluster.Folder.File(folder))}";
+
     /// <summary>Starts a node of production that names no journal, and returns its first stream.</summary>
     private Task<RaftStream> StartAsync(Config? changes = null, int node = 1)
     {
@@ -268,8 +300,7 @@ public sealed class AdmissionSpec : IAsyncLifetime
     private async Task<LogIndex> FoundAsync()
     {
         LogIndex first = await WriteAndStopAsync(await StartAsync());
-        string host = _cluster.Folder.File("host1");
-        await Poll.UntilAsync(() => Directory.Exists(host) && Directory.GetFiles(host, "*.txt", SearchOption.AllDirectories).Length > 0);
+        await Poll.UntilAsync(() => Directory.Exists(_cluster.Folder.File("host1")) && Records.Length > 0);
         return first;
     }
 

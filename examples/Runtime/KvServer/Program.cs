@@ -3,7 +3,7 @@ using KvServer.Hosting;
 
 Option<uint> nodeId = new("--node-id") { Description = "This node's id in the cluster file.", Required = true };
 Option<string> cluster = new("--cluster") { Description = "The cluster as JSON: [{\"stream_id\":1,\"node_id\":1,\"ip\":\"127.0.0.1\",\"port\":4001,\"role\":\"LEADER\"}, ...]", Required = true };
-Option<string> data = new("--data") { Description = "The node's data folder; made when it is missing.", Required = true };
+Option<string> data = new("--data") { Description = "The node's data folder. Absolute, except in development.", Required = true };
 Option<string?> config = new("--config") { Description = "HOCON file that overrides the built-in settings." };
 Option<int?> respPort = new("--resp-port") { Description = "Port for clients; 0: any free one. Default: kv-server.resp.port (6379)." };
 Option<string?> bind = new("--bind") { Description = "Address for clients. Default: kv-server.resp.host (127.0.0.1)." };

@@ -81,15 +81,21 @@ internal sealed class CopyState(ActorSystem system) : IExtension
 
         if (_configured.Purpose == RestorePurpose.Rehearsal && !isStoredRehearsal)
         {
-            if (CopyMarker.IsUsed(_stateDirectory))
-            {
-                throw new RaftConfigurationException(
-                    RestoreAs.Key,
-                    "rehearsal",
-                    "is wrong for this node, whose data is that of production. Remove the setting, or rehearse in an empty data folder");
-            }
-
+            RequireNoProductionData();
             Prepare(_stateDirectory, CopyMarker.Rehearsal);
+        }
+    }
+
+    /// <summary>Keeps a rehearsal out of production's data folder, in which production would later find the rehearsal. It blocks.</summary>
+    /// <exception cref="RaftConfigurationException">A node of production has used the folder.</exception>
+    public void RequireNoProductionData()
+    {
+        if (CopyMarker.Find(_stateDirectory) is null && CopyMarker.IsUsed(_stateDirectory))
+        {
+            throw new RaftConfigurationException(
+                RestoreAs.Key,
+                "rehearsal",
+                "is wrong for this node, whose data is that of production. Remove the setting, or rehearse in an empty data folder");
         }
     }
 

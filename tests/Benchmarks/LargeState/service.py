@@ -134,8 +134,8 @@ class Node:
         if self.last_status:
             self.last_status = {**self.last_status, "leads": False, "applied": 0, "snapshots": 0}
 
-        # A .NET process that is killed leaves its diagnostic sockets in the temporary folder.
-        environment = {**os.environ, "TMPDIR": os.path.dirname(self.data)}
+        # A .NET process that is killed leaves its diagnostic sockets in the temporary folder. The host's records go with the data too.
+        environment = {**os.environ, "TMPDIR": os.path.dirname(self.data), "XDG_DATA_HOME": os.path.dirname(self.data)}
         with open(self.log, "a") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=environment)
 

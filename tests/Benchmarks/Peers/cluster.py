@@ -61,8 +61,8 @@ class Processes:
         return path
 
     def spawn(self, node: int, command: list[str]) -> None:
-        # A .NET process that is killed leaves its diagnostic sockets in the temporary folder.
-        folder, environment = self.folder(node), {**os.environ, "TMPDIR": self.data}
+        # A .NET process that is killed leaves its diagnostic sockets in the temporary folder. The host's records go with the data too.
+        folder, environment = self.folder(node), {**os.environ, "TMPDIR": self.data, "XDG_DATA_HOME": self.data}
         with open(folder + ".log", "a") as log:
             self.nodes[node] = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=environment)
 

@@ -33,7 +33,7 @@ class Wallets(Processes):
 
     def start(self, node: int) -> None:
         command = web_node(self.hosts, node, build(PROGRAM, True), self.folder(node), self.variables, self.verbose)
-        self.spawn(node, [*command, f"--Raft:DataPath={self.folder(node)}/data", "--Raft:WaitForAllFounders=true"])
+        self.spawn(node, [*command, f"--Raft:DataPath={self.folder(node)}/data"])
 
     def fetch(self, node: int, path: str) -> str:
         """Repeats the request until it succeeds."""

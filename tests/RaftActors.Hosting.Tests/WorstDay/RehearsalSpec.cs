@@ -201,11 +201,27 @@ public sealed class RehearsalSpec
         Assert.Matches("Raft:RestoreAs.*must be production, rehearsal or", await RefusalAsync(rehearsal));
         production.RestoreAs = "rehearsal";
         Assert.Matches("Raft:RestoreAs.*data is that of production", await RefusalAsync(production));
+        production.RestoreUntil = Shop.Now;
+        Assert.Matches("Raft:RestoreAs.*data is that of production", await RefusalAsync(production));
 
         // The real restore, with the setting left over.
         production.Hosts.LoseDisk(1);
-        production.RestoreUntil = Shop.Now;
         Assert.Matches("Raft:RestoreAs.*the address and the backup path of production", await RefusalAsync(production));
+    }
+
+    [Fact]
+    public async Task A_rehearsal_that_has_restored_nothing_must_not_serve_an_empty_state()
+    {
+        await using BackedUpBank production = await Bank(new(), 1).StartAsync();
+        await using BackedUpBank rehearsal = await ElsewhereAsync(production, new(), 1, keepsBackupPath: true);
+        rehearsal.RestoreAs = "rehearsal";
+        await StartRehearsalAsync(rehearsal);
+        await rehearsal.KillAsync(losesDisks: true);
+
+        await rehearsal.Hosts.StartAllAsync();
+        await WaitAsync(15);
+
+        Assert.Matches("^Unhealthy.*has restored nothing.*change it by a second", Describe(await rehearsal.HealthAsync(1)));
     }
 
     [Fact]

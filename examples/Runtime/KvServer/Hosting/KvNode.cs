@@ -58,7 +58,7 @@ internal static class KvNode
         CheckPeerPort(folder.Path, options.NodeId, parsed);
         await using Dcf node = new(new DcfOptions
         {
-            DataPath = folder.Path,
+            DataPath = options.DataFolder, // As it was given, so that a relative path is refused outside of development.
             Config = config,
             SystemName = "kv",
             Join = options.Join,

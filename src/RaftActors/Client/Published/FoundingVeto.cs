@@ -10,9 +10,14 @@ internal sealed record FoundingVeto(NodeId By, string Reason)
 
     public static FoundingVeto OfRecord(NodeId self, string place, string record) => new(
         self,
-        $"this node has had data in {place}, and has none now, so no empty stream is founded. Check that its volume is mounted, and follow "
-        + "'raftactors status', which knows whether another node still has the data. If none has, restore a backup with Raft:RestoreUntil. "
-        + $"To start empty instead, delete {record}");
+        $"this node has had data in {place}, and has none now, so no empty stream is founded. Check its volume and its data path, and "
+        + "follow 'raftactors status', which knows whether another node still has the data. If none has, restore a backup, with a new time "
+        + $"in Raft:RestoreUntil. To start empty instead, delete {record}");
+
+    public static FoundingVeto OfRehearsal(NodeId self) => new(
+        self,
+        "this node belongs to a rehearsal and has restored nothing, so no empty stream is founded. Set Raft:RestoreUntil on all nodes. "
+        + "Each time is restored only once, so to repeat a rehearsal, change it by a second");
 
     public static FoundingVeto OfAbandonedLog(NodeId self, string folder) => new(
         self,

@@ -40,11 +40,8 @@ internal static class DataPaths
         }
     }
 
-    /// <summary>
-    /// Finds a write-ahead log that this node does not use, at one of its former paths, or where its settings or a default would have put
-    /// one. Null if there is none.
-    /// </summary>
-    public static string? FindAbandonedLog(Config config, RaftSettings settings, NodeId node, RunMode mode, IEnumerable<string> former)
+    /// <summary>Finds a write-ahead log that this node does not use, where its settings or a default would have put one.</summary>
+    public static string? FindAbandonedLog(Config config, RaftSettings settings, NodeId node, RunMode mode)
     {
         string? inUse = JournalInventory.FindPlace(config, settings)?.Path;
         bool isUsedByActors = config.GetString(LogStores.AkkaJournalKey, null) == RaftJournal.JournalPluginId;
@@ -54,7 +51,7 @@ internal static class DataPaths
         }
 
         // The defaults are those of Hosting and the extension, of DCF, and of the plugin. A developer has other experiments there too.
-        string[] places = mode == RunMode.Production ? [.. former, $"data/{node}/log", $"data/{node}/wal", "data/wal"] : [];
+        string[] places = mode == RunMode.Production ? [$"data/{node}/log", $"data/{node}/wal", "data/wal"] : [];
         return places.Append(config.GetString(WalKey, "")).Where(Directory.Exists).Select(Path.GetFullPath)
             .Where(folder => inUse is null || HostRecord.RealPath(folder) != HostRecord.RealPath(Path.GetFullPath(inUse)))
             .FirstOrDefault(folder => Directory.EnumerateFiles(folder, "*.wal", new EnumerationOptions()).Any());

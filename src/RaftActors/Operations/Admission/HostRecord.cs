@@ -25,6 +25,8 @@ internal sealed record HostRecord(string Place, string Folder)
 
     public bool Exists => File.Exists(FilePath);
 
+    private DateTime WrittenAt => File.GetLastWriteTimeUtc(FilePath);
+
     /// <summary>Null in development, for a relative path, and for a log store that is not in this node's own files.</summary>
     public static HostRecord? Of(Config config, RaftSettings settings, RunMode mode)
     {
@@ -71,28 +73,52 @@ internal sealed record HostRecord(string Place, string Folder)
         }
     }
 
-    /// <summary>The log stores that this host has records of for a node, which may have had another path before. It blocks.</summary>
+    /// <summary>Refuses to return to this place while the one that the node has used since is still there, and may have more.</summary>
+    /// <param name="others">The node's <see cref="OthersOf"/>.</param>
+    /// <exception cref="DatabaseUnusableException">There is such a place.</exception>
+    public void RequireLatest(IEnumerable<HostRecord> others)
+    {
+        HostRecord? later = others.FirstOrDefault(other => Exists && other.WrittenAt > WrittenAt && Path.Exists(other.Place));
+        if (later is not null)
+        {
+            throw new DatabaseUnusableException(
+                $"This node has run with {later.Place} since it last used {Place}, which may lack acknowledged writes. Correct the data "
+                + $"path. If {Place} does have the current data, delete {later.FilePath}.");
+        }
+    }
+
+    /// <summary>This host's records of the other places at which a node has had data. It blocks.</summary>
     /// <param name="node">The node's ID and address.</param>
-    public IEnumerable<string> PlacesOf(string node)
+    public HostRecord[] OthersOf(string node)
     {
         IEnumerable<string> files = Directory.Exists(Folder)
             ? Directory.EnumerateFiles(Folder, "*.txt", new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = 0 })
             : [];
-        return files.Select(ReadIfPossible).Where(lines => lines is [Heading, _, _, var owner, ..] && owner == node)
+        IEnumerable<string> places = files.Select(ReadIfPossible).Where(lines => lines is [Heading, _, _, var owner, ..] && owner == node)
             .Select(lines => lines[2]);
+        return
+        [
+            .. from place in places.Order(StringComparer.Ordinal)
+               where RealPath(place) != RealPath(Place) && !WasTemporary(place)
+               select new HostRecord(place, Folder),
+        ];
     }
 
-    /// <summary>Writes the record, unless it is up to date. It blocks.</summary>
+    /// <summary>Writes the record, which makes it the node's latest. It blocks.</summary>
     /// <param name="node">The node's ID and address.</param>
     public void Write(string node)
     {
         string real = RealPath(Place);
         string mountPoint = Directory.GetLogicalDrives().Where(mount => Folders.Contains(mount, real)).MaxBy(mount => mount.Length) ?? "";
-        string text = $"{Heading}\n{mountPoint}\n{Place}\n{node}\n";
-        if (!Exists || File.ReadAllText(FilePath) != text)
-        {
-            DurableFile.Write(FilePath, Encoding.UTF8.GetBytes(text));
-        }
+        DurableFile.Write(FilePath, Encoding.UTF8.GetBytes($"{Heading}\n{mountPoint}\n{Place}\n{node}\n"));
+    }
+
+    /// <summary>True for a place in a temporary folder that has been removed as a whole, as after a test of the application.</summary>
+    private static bool WasTemporary(string place)
+    {
+        string temporary = Path.GetTempPath();
+        string topmost = Path.GetRelativePath(temporary, place).Split(Path.DirectorySeparatorChar)[0];
+        return Folders.Contains(temporary, place) && !Path.Exists(Path.Combine(temporary, topmost));
     }
 
     /// <summary>The record of another node may be deleted meanwhile, or belong to another user.</summary>

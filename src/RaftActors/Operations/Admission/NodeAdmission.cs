@@ -7,6 +7,7 @@ using RaftActors.Databases;
 using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Host;
 using RaftActors.Internal.Host.Catalogs;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Log;
@@ -40,9 +41,11 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
     /// <summary>The streams of which the log store may have data, with the likeliest first.</summary>
     private IEnumerable<StreamId> KnownStreams => _started.Keys.Order().Concat(stored.Streams.Order());
 
+    private bool IsRehearsal => CopyState.Of(node.ActorSystem).IsRehearsal;
+
     /// <summary>Called before a member's log store is opened or restored.</summary>
     /// <exception cref="RaftConfigurationException">A path would change with the working directory.</exception>
-    /// <exception cref="DatabaseUnusableException">The volume that holds the data is not mounted.</exception>
+    /// <exception cref="DatabaseUnusableException">The volume that holds the data is not mounted, or the path is outdated.</exception>
     public void CheckStart(StreamDefinition member)
     {
         _surroundings ??= Survey(member.NodeId);
@@ -58,12 +61,15 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
     /// </summary>
     public Func<Task<FoundingVeto?>>? SearchFor(StreamDefinition member)
     {
+        if (member is not { IsDeclared: true, Join: false } || CopyState.Of(node.ActorSystem).IsAlone)
+        {
+            return null;
+        }
+
         BackupEvidence? backups = node.Settings.Backup is { } backup ? new(backup.Folder) : null;
-        bool hasSigns = backups is not null || stored.Streams.Any()
-            || _surroundings is { AbandonedLog: not null } or { Record.Exists: true };
-        return hasSigns && !node.IsCopy && member is { IsDeclared: true, Join: false }
-            ? () => Task.Run(() => FindVetoAsync(member, backups))
-            : null;
+        bool hasSigns = backups is not null || stored.Streams.Any() || IsRehearsal
+            || _surroundings is { AbandonedLog: not null } or { Record.Exists: true } or { Former.Length: > 0 };
+        return hasSigns ? () => Task.Run(() => FindVetoAsync(member, backups)) : null;
     }
 
     /// <summary>A member has stored a history, which the node must not forget. Writes the host's record in the background, once.</summary>
@@ -96,14 +102,22 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
         // Without a port, several nodes on one host may have the same ID and address.
         Address address = node.ActorSystem.Provider.DefaultAddress;
         string name = $"node {self} at {address.System}@{address.Host}:{address.Port}";
-        IEnumerable<string> former = record is not null && address.Port is not null ? record.PlacesOf(name) : [];
-        return new(name, record, DataPaths.FindAbandonedLog(config, node.Settings, self, mode, former));
+        HostRecord[] former = record is not null && mode == RunMode.Production && address.Port is not null ? record.OthersOf(name) : [];
+        record?.RequireLatest(former);
+        return new(name, record, former, DataPaths.FindAbandonedLog(config, node.Settings, self, mode));
     }
 
     private async Task<FoundingVeto?> FindVetoAsync(StreamDefinition member, BackupEvidence? backups)
     {
         try
         {
+            if (IsRehearsal)
+            {
+                // Its data is that of a restore, and the other signs may be production's.
+                bool isRestored = await HoldsAnyAsync(member.NodeId, KnownStreams).ConfigureAwait(false);
+                return isRestored ? null : FoundingVeto.OfRehearsal(member.NodeId);
+            }
+
             return await FindInBackupsAsync(member.NodeId, backups).ConfigureAwait(false)
                 ?? await FindOnHostAsync(member.NodeId).ConfigureAwait(false)
                 ?? await FindInLogStoreAsync(member).ConfigureAwait(false);
@@ -128,6 +142,8 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
             { AbandonedLog: { } folder } when !node.Settings.UnusedStreams.Contains(RaftSettings.AllStreams) && Directory.Exists(folder) =>
                 FoundingVeto.OfAbandonedLog(self, folder),
             { Record: { Exists: true } record } => FoundingVeto.OfRecord(self, record.Place, record.FilePath),
+            { Former: var former } when Array.Find(former, static record => record.Exists) is { } record =>
+                FoundingVeto.OfRecord(self, record.Place, record.FilePath),
             _ => null,
         };
         return veto is null || await HoldsAnyAsync(self, KnownStreams).ConfigureAwait(false) ? null : veto;
@@ -198,6 +214,7 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
     /// <summary>What the node has found outside of its log store.</summary>
     /// <param name="Name">What the host's records call this node.</param>
     /// <param name="Record">Where the host notes that the log store has held data; null if it does not.</param>
+    /// <param name="Former">The host's records of this node at other paths.</param>
     /// <param name="AbandonedLog">A write-ahead log that the node may have used before; null if there is none.</param>
-    private sealed record Surroundings(string Name, HostRecord? Record, string? AbandonedLog);
+    private sealed record Surroundings(string Name, HostRecord? Record, HostRecord[] Former, string? AbandonedLog);
 }

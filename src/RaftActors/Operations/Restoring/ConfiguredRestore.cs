@@ -88,6 +88,11 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
             }
             else
             {
+                if (Receipt.Rehearsal && record.Begun != restore.Until)
+                {
+                    await OwnThread.Run(CopyState.Of(system).RequireNoProductionData).ConfigureAwait(false);
+                }
+
                 await RestoreAsync(record).ConfigureAwait(false);
                 await OwnThread.Run(WriteReceipt).ConfigureAwait(false);
             }
