@@ -124,6 +124,18 @@ public sealed class CatalogClusterSpec
     }
 
     [Fact]
+    public async Task Replica_on_a_new_disk_must_not_start_as_a_founder()
+    {
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3, options => options.Replicas = 2);
+        await cluster.ReadyAsync();
+        await (await cluster.Catalog(1).CreateAsync("ann", [new NodeId(2), new NodeId(3)])).ProposeAsync(new Deposit(1));
+
+        await ReplaceDiskOfNode3Async(cluster);
+
+        Assert.True((await cluster.OpenAsync(3, "ann")).Local!.Stream.Definition.Join);
+    }
+
+    [Fact]
     public async Task Drained_node_that_is_added_again_at_once_must_get_replicas()
     {
         await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3, options => options.Replicas = 1);

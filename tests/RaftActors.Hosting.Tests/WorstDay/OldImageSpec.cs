@@ -177,9 +177,10 @@ public sealed class OldImageSpec
         await WaitAsync(70);
 
         await Assert.ThrowsAnyAsync<RaftActorsException>(bank.TenantsAsync);
+        Assert.Contains("No node that answers has a copy of accounts/ann", (await StatusAsync(bank)).Output, StringComparison.Ordinal);
         if (hasBackups)
         {
-            await RestoreAsync(bank);
+            await bank.RestoreAsync();
             Assert.Equal("ann=5", await bank.TenantsAsync());
         }
     }

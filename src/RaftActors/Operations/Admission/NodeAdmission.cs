@@ -31,6 +31,9 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
     /// <summary>The most streams that a message lists.</summary>
     private const int MaxNamed = 10;
 
+    /// <summary>Names the stream of the replicated journal, which may start only after the application's start-up code.</summary>
+    private const string JournalStreamKey = "akka.persistence.raft.stream";
+
     /// <summary>The declared streams that have been started in this actor system, whether or not they still run.</summary>
     private readonly ConcurrentDictionary<StreamId, bool> _started = new();
 
@@ -181,8 +184,9 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
 
     private bool IsDeclared(StreamId stream) => _started.ContainsKey(stream) || IsDeclaredAhead(stream);
 
-    private bool IsDeclaredAhead(StreamId stream) =>
-        node.Environment.Absent.Declares(stream) || node.Settings.Streams.Any(configured => configured.Id == stream);
+    private bool IsDeclaredAhead(StreamId stream) => node.Environment.Absent.Declares(stream)
+        || node.Settings.Streams.Any(configured => configured.Id == stream)
+        || (node.ActorSystem.Settings.Config.GetString(JournalStreamKey, null) is { } journal && RaftSettings.IdOf(journal) == stream);
 
     /// <summary>True if the log store has data of at least one of these streams.</summary>
     private async Task<bool> HoldsAnyAsync(NodeId self, IEnumerable<StreamId> streams)
