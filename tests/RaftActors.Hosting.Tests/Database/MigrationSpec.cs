@@ -55,7 +55,7 @@ public sealed class MigrationSpec
             Timeouts = HostCluster.ProductDefaults,
         };
         await hosts.StartAllAsync();
-        await hosts.ReadyAsync();
+        await hosts.ElectAsync();
         await hosts.StopAsync(3);
         Task joining = Task.Run(() => hosts.StartAsync(4));
         await Blogs.WaitAsync(20);

@@ -216,7 +216,8 @@ public sealed class RehearsalSpec
         await using BackedUpBank rehearsal = await ElsewhereAsync(production, new(), 1, keepsBackupPath: true);
         rehearsal.RestoreAs = "rehearsal";
         await StartRehearsalAsync(rehearsal);
-        await rehearsal.KillAsync(losesDisks: true);
+        await rehearsal.Hosts.StopAllAsync();
+        rehearsal.Hosts.LoseDisk(1);
 
         await rehearsal.Hosts.StartAllAsync();
         await WaitAsync(15);
