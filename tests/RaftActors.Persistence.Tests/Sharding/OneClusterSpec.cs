@@ -110,7 +110,7 @@ public sealed class OneClusterSpec
     public async Task Nodes_must_find_each_other_through_voters_outside_their_cluster()
     {
         await using ShardedHosts hosts = new() { UsesOneCall = true, AreVotersOutside = true, Settings = ShardedHosts.QuickStop };
-        await hosts.StartNodesAsync(1, 2);
+        await hosts.StartNodesAsync(1, 2, 3);
 
         await hosts.ServeAsync(4, 5, 6);
 

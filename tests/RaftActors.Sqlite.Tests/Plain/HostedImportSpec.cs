@@ -201,6 +201,9 @@ public sealed class HostedImportSpec : IAsyncLifetime
         Declare)
     {
         Timeouts = InProcessCluster.QuickElections,
+
+        // Without a record on the host, a deleted folder is like a new machine, and only the founders' answers protect the data.
+        Settings = "raft-actors.development = on",
     };
 
     private void Declare(AkkaConfigurationBuilder akka)
