@@ -44,8 +44,9 @@ public sealed class AdmissionSpec : IAsyncLifetime
 
         async Task<LogIndex> WriteOnceAsync()
         {
+            string member = $"node-id = {id}, nodes.{id} = \"{_cluster.Address(1)}\"";
             ActorSystem system =
-                _cluster.StartSystem(1, $"raft-actors {{ node-id = {id}, nodes.{id} = \"{_cluster.Address(1)}\", {Streams(Orders)} }}");
+                _cluster.StartSystem(1, $"raft-actors {{ development = on, {member}, {Streams(Orders)} }}");
             if (loadsPersistenceFirst)
             {
                 Akka.Persistence.Persistence.Instance.Apply(system);

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using RaftActors.Node.Commands;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
@@ -37,8 +38,10 @@ public sealed class FirstStartSpec : IDisposable
     {
         const string Streams = "raft-actors { node-id = 1, nodes { 1 = \"a:1\" }, streams = [ { id = 1, state-machine = x } ] }\n";
 
-        Assert.Equal("raft-actors.journal.wal", PluginSettings.Journal(await LoadAsync(Streams)));
-        Assert.Equal("raft-actors.snapshot-store.file", PluginSettings.Snapshots(await LoadAsync(Streams)));
+        await File.WriteAllTextAsync(_folder.File("plain.conf"), Streams);
+        Config config = await NodeCommand.LoadAsync(_folder.File("plain.conf"), nodeId: null, CancellationToken.None);
+        Assert.Equal("raft-actors.journal.wal", PluginSettings.Journal(config));
+        Assert.Equal("raft-actors.snapshot-store.file", PluginSettings.Snapshots(config));
         const string Memory = "akka.persistence.journal.inmem";
         Assert.Equal(Memory, PluginSettings.Journal(await LoadAsync($"{Streams}akka.persistence.journal.plugin = {Memory}")));
     }
