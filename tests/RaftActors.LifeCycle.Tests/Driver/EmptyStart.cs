@@ -57,7 +57,7 @@ internal sealed class EmptyStart(Cluster cluster)
 
         HealthReportEntry ready = (await node.Get<HealthCheckService>().CheckHealthAsync()).Entries["raft-ready"];
         ViolationException.ThrowUnless(
-            ready.Status == HealthStatus.Unhealthy && ready.Description!.Contains("raftactors restore", StringComparison.Ordinal),
+            ready.Status == HealthStatus.Unhealthy && ready.Description!.Contains("Raft:RestoreUntil", StringComparison.Ordinal),
             "an empty node does not ask for its restore",
             () => $"{node} is {ready.Status}: {ready.Description}");
     }
