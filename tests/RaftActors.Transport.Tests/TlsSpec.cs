@@ -3,8 +3,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
+using Google.Protobuf;
 using RaftActors.Tests.Shared;
+using RaftActors.Transport.Connections;
 using RaftActors.Transport.Tests.Support;
 
 namespace RaftActors.Transport.Tests;
@@ -199,6 +202,31 @@ public sealed class TlsSpec : IDisposable
         new Random(4).NextBytes(large);
 
         Assert.Equal(large, await caller.AskAsync(other, large));
+    }
+
+    // A close that enters OpenSSL beside the reading thread kills the process, but only once in some hundred rounds.
+    [Fact]
+    public async Task A_close_while_the_peer_sends_must_deliver_the_last_frame_and_log_nothing()
+    {
+        await using LoneTransport node = await LoneTransport.StartAsync("enable-ssl = on, ssl.secret = abcdefghijklmnopqrstuvwxyz0123456789");
+        ByteString record = ByteString.CopyFrom(new byte[16_000]);
+        for (int round = 0; round < 200; round++)
+        {
+            Connection leaving = await node.ConnectAsync(node.Address);
+            Connection sending = await node.AcceptedAsync();
+            (Received here, Received there) = (new(leaving), new(sending));
+            Task flood = Task.Run(() => Enumerable.Range(0, 200).Count(_ => sending.Write(record)));
+            await here.FrameAsync();
+
+            Assert.True(leaving.Write(ByteString.CopyFrom(7)));
+            await leaving.LeaveAsync();
+
+            Assert.Equal(7, Assert.Single(await there.FrameAsync()));
+            await there.EndAsync();
+            await flood;
+        }
+
+        Assert.DoesNotContain(node.Log, line => line.LogLevel() >= LogLevel.WarningLevel);
     }
 
     private static async Task<string> SubjectAsync(TestNode node)

@@ -21,11 +21,11 @@ internal sealed class TlsChannel(PlainChannel plain, SslStream stream) : ByteCha
 
     public override ValueTask<int> ReceiveAsync(Memory<byte> into) => stream.ReadAsync(into);
 
-    public override async ValueTask FinishSendingAsync()
-    {
-        await stream.ShutdownAsync().ConfigureAwait(false);
-        await plain.FinishSendingAsync().ConfigureAwait(false);
-    }
+    /// <summary>
+    /// Sends no close_notify. <see cref="SslStream.ShutdownAsync"/> enters OpenSSL without the lock that reads hold, and corrupts the heap
+    /// if the peer sends at that moment. The alert would add nothing: a frame that is cut short is never delivered.
+    /// </summary>
+    public override ValueTask FinishSendingAsync() => plain.FinishSendingAsync();
 
     public override void Dispose()
     {
