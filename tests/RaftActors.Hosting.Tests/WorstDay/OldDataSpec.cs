@@ -15,6 +15,7 @@ namespace RaftActors.Hosting.Tests.WorstDay;
 public sealed class OldDataSpec
 {
     private string? _until;
+    private string? _acceptLossUntil;
 
     [Fact]
     public async Task Old_copies_of_all_disks_must_be_noticed_and_restored_as_the_status_says()
@@ -128,6 +129,7 @@ public sealed class OldDataSpec
             Array.ForEach(Directory.GetDirectories(aside), folder => Directory.Move(folder, Path.Combine(data, Path.GetFileName(folder))));
         }
 
+        _acceptLossUntil = BackedUpBank.Text(DateTimeOffset.UtcNow);
         await hosts.StartAllAsync();
         Assert.Equal(12, await DepositAsync(hosts, 1));
     }
@@ -160,6 +162,7 @@ public sealed class OldDataSpec
         {
             host.Configuration["Raft:BackupPath"] = Path.Combine(host.Configuration["Raft:DataPath"]!, "..", "backups");
             host.Configuration["Raft:RestoreUntil"] = _until;
+            host.Configuration["Raft:AcceptLossUntil"] = _acceptLossUntil;
             host.Services.AddRaftStream<Deposit>("main").AddHealthChecks();
         },
         akka => akka.WithRaftStream<Account>("main"))

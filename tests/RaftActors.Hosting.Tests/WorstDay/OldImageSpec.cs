@@ -82,6 +82,59 @@ public sealed class OldImageSpec
     }
 
     [Theory]
+    [InlineData(1, true)]
+    [InlineData(3, true)]
+    [InlineData(3, false)]
+    public async Task Disks_from_before_a_restore_must_not_serve_after_it(int nodes, bool isShared)
+    {
+        await using BackedUpBank bank = await new BackedUpBank(nodes, isShared).StartAsync();
+        _ = await RestoreAndRewindAsync(bank);
+
+        for (int start = 0; start < 2; start++)
+        {
+            await RestartAsync(bank);
+            await AssertNobodyServesAsync(bank);
+        }
+
+        bank.RestoreFrom = bank.Folder;
+        await RestoreAsync(bank);
+        Assert.Equal(5, await bank.BalanceAsync());
+    }
+
+    [Fact]
+    public async Task A_restore_that_is_undone_on_purpose_must_make_its_own_disks_the_old_ones()
+    {
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
+        Dictionary<int, MemoryDisk> restored = await RestoreAndRewindAsync(bank);
+        await RestartAsync(bank);
+
+        bank.AcceptLossUntil = await AdviceAsync(bank, "AcceptLossUntil");
+        await RestartAsync(bank);
+        Assert.Equal(12, (await bank.DepositAsync(10)).Balance);
+        bank.AcceptLossUntil = null;
+        await RestartAsync(bank);
+        Assert.Equal(12, await bank.BalanceAsync());
+
+        await bank.Hosts.StopAllAsync();
+        Array.ForEach([.. restored], disk => bank.Hosts.Mount(disk.Key, disk.Value));
+        await RestartAsync(bank);
+        await AssertNobodyServesAsync(bank);
+    }
+
+    [Fact]
+    public async Task A_stream_that_was_added_after_a_restore_must_not_be_founded_on_a_disk_from_before_it()
+    {
+        await using BackedUpBank bank = await new BackedUpBank(1).StartAsync();
+        bank.Streams = [Main, "added"];
+        _ = await RestoreAndRewindAsync(bank);
+
+        await RestartAsync(bank);
+
+        RaftStream added = bank.Hosts.System(1).GetRaftStream("added");
+        Assert.Equal(EntryId.Zero, (await added.GetStatusAsync()).LastEntry);
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task No_leader_must_be_elected_while_the_other_holder_of_a_write_is_down(bool isShared)
@@ -301,6 +354,21 @@ public sealed class OldImageSpec
         await WaitAsync(pause);
         await bank.KillAsync(losesDisks: false);
         Array.ForEach(nodes, node => bank.Hosts.Mount(node, images[node]));
+    }
+
+    /// <summary>Deposits 2, restores that onto new disks, deposits 3, and mounts the former disks. Returns the restored ones.</summary>
+    private static async Task<Dictionary<int, MemoryDisk>> RestoreAndRewindAsync(BackedUpBank bank)
+    {
+        await bank.DepositAsync(2);
+        await WaitAsync(10);
+        Dictionary<int, MemoryDisk> former = bank.Hosts.Founders.ToDictionary(node => node, bank.Hosts.ImageOf);
+        await bank.RestoreAsync();
+        await bank.DepositAsync(3);
+        await WaitAsync(10);
+        await bank.Hosts.StopAllAsync();
+        Dictionary<int, MemoryDisk> restored = bank.Hosts.Founders.ToDictionary(node => node, bank.Hosts.ImageOf);
+        Array.ForEach([.. former], disk => bank.Hosts.Mount(disk.Key, disk.Value));
+        return restored;
     }
 
     /// <summary>Waits for longer than a node would take to write to the folder.</summary>

@@ -37,6 +37,31 @@ public sealed class RehearsalSpec
         Assert.False(RaftStreams.Get(other.Hosts.System(1)).IsCopy);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Former_production_must_not_return_beside_its_successor_unless_that_may_be_a_rehearsal(bool isOfRelease070)
+    {
+        await using BackedUpBank former = await Bank(new(), 1).StartAsync();
+        await using BackedUpBank successor = await ElsewhereAsync(former, new(), 1, keepsBackupPath: true);
+        await former.Hosts.StopAllAsync();
+        successor.RestoreAs = "production";
+        await successor.StartAsync();
+        await successor.DepositAsync();
+        await WaitAsync(10);
+        if (isOfRelease070)
+        {
+            await successor.Hosts.StopAllAsync();
+            RemoveAddresses(former);
+        }
+
+        await former.Hosts.StartAllAsync();
+        await WaitAsync(70);
+
+        string expected = isOfRelease070 ? "^Healthy" : "^Unhealthy.*a restore has replaced its cluster";
+        Assert.Matches(expected, Describe(await former.HealthAsync(1)));
+    }
+
     [Fact]
     public async Task A_restore_from_a_file_must_ask_what_it_is_for()
     {

@@ -48,11 +48,21 @@ internal sealed record DiskRecord
         }
     }
 
-    /// <summary>Reads the records of all folders that nodes with this id have written, with whatever disk, newest first.</summary>
+    /// <summary>
+    /// Reads the records of all folders that nodes with this id have written, with whatever disk, newest first. If a restored cluster has
+    /// succeeded a folder, the record says what that cluster has, because the disk lacks all its writes.
+    /// </summary>
     public static DiskRecord[] ReadBackups(string root, NodeId self)
     {
         NodeRows[] all = [.. FolderLayout.NodesIn(root).Select(found => new NodeRows(Path.Combine(root, found.Name), found.Node))];
-        return [.. Read(all.Where(folder => folder.Node == self)).Select(own => Of(own, PeersOf(own)))];
+        return [.. Read(all.Where(folder => folder.Node == self)).Select(RecordOf)];
+
+        DiskRecord RecordOf(NodeRows own)
+        {
+            DiskRecord record = Of(own, PeersOf(own));
+            NodeRows? successor = Read(all.Where(folder => folder.ReadBeginning() > record.Time)).FirstOrDefault(own.IsSucceededBy);
+            return successor is null ? record : record.SucceededBy(Of(successor, []));
+        }
 
         // An older folder of a peer may have the end of a history that was given up.
         NodeRows[] PeersOf(NodeRows own) =>
@@ -96,6 +106,23 @@ internal sealed record DiskRecord
         else
         {
             DurableFile.Write(path, Encoding.UTF8.GetBytes(OperatorJson.Write(this)));
+        }
+    }
+
+    /// <summary>
+    /// The record of this disk after a restore has replaced its cluster. Each stream of either cluster is behind the successor's newest
+    /// term, also one that the restore has left out. The incarnation IDs stay, so that the disk is still recognized.
+    /// </summary>
+    private DiskRecord SucceededBy(DiskRecord successor)
+    {
+        long term = successor.Streams.Values.Max(row => row.Term);
+        return successor with { Streams = Streams.Keys.Union(successor.Streams.Keys).ToDictionary(id => id, RowOf) };
+
+        Row RowOf(uint id)
+        {
+            Row? own = Streams.GetValueOrDefault(id);
+            Row latest = successor.Streams.GetValueOrDefault(id) ?? own!;
+            return latest with { Incarnation = own?.Incarnation ?? 0, Generation = own?.Generation ?? 0, Term = term };
         }
     }
 

@@ -52,6 +52,28 @@ internal sealed class NodeRows(string folder, NodeId node)
         }
     }
 
+    /// <summary>When the oldest series that the folder still has began, in Unix milliseconds; null if it has none. It blocks.</summary>
+    public long? ReadBeginning() => FolderLayout.SeriesIn(folder) is [var oldest, ..] ? oldest.Time : null;
+
+    /// <summary>
+    /// True if a later folder is of a cluster that has taken the place of this one: it has the same declared streams, with other identities
+    /// and in a later epoch. A folder without an address does not count, because release 0.7.0 may have written it for a rehearsal.
+    /// </summary>
+    public bool IsSucceededBy(NodeRows later)
+    {
+        (StreamRow Own, StreamRow Later)[] shared =
+        [
+            .. from own in Rows.Values
+               where own.Catalog is null && !own.IsPlaceholder
+               join other in later.Rows.Values on own.Key.Id equals other.Key.Id
+               select (own, other),
+        ];
+        return later.Last?.Address is not null
+            && shared.All(pair => pair.Own.Key.Identity != pair.Later.Key.Identity)
+            && shared.Any(pair => Epochs.IsAfterLeap(new Term(pair.Later.DurableTerm))
+                && pair.Later.DurableTerm > Math.Max(pair.Own.DurableTerm, pair.Own.Term));
+    }
+
     /// <summary>Applies the unread log files of a series to <see cref="Rows"/>. The first file of a series replaces all rows.</summary>
     /// <returns>True if there was at least one such file.</returns>
     private bool ReadNewFiles(string series)

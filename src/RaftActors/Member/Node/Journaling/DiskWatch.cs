@@ -85,9 +85,9 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
     /// <summary>Explains that the member has started on an old copy of its disk, and has not caught up since; null otherwise.</summary>
     public string? WhyOutdated => !node.Core.HasForgottenEntries ? null
         : $"this member lacks entries that it had when it last wrote to {node.Link.BackupFolder}, up to index "
-            + $"{node.Core.Options.Forgotten.Index}: it was restored from an old copy of its disk, or lost part of its data. "
-            + $"It {MemberFaults.UntilCaughtUp}. If no other node has them, start it on its current disk, or set Raft:RestoreUntil on all "
-            + $"nodes. Raft:AcceptLossUntil gives them up instead. {MemberFaults.SeeStatus}";
+            + $"{node.Core.Options.Forgotten.Index}: it was restored from an old copy of its disk, has lost part of its data, or a "
+            + $"restore has replaced its cluster. It {MemberFaults.UntilCaughtUp}. If no other node has them, start it on its current "
+            + $"disk, or set Raft:RestoreUntil on all nodes. Raft:AcceptLossUntil gives them up instead. {MemberFaults.SeeStatus}";
 
     /// <summary>How long a symptom, such as an unconfirmed write, must last before the disk is blamed.</summary>
     public TimeSpan Timeout => node.Link.Settings.ElectionTimeoutMax * 1.5;
