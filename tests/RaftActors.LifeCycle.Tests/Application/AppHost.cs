@@ -23,6 +23,8 @@ internal static class AppHost
 {
     public const string SystemName = "shop";
     public const string OrdersIdKey = "OrdersId";
+    public const string ImportKey = "ImportFrom";
+    public const string Imported = "imported";
     public const int ReturnsRetentionSeconds = 15;
 
     /// <param name="builder">From <see cref="NewBuilder"/>, with an action that gets the actor system before its streams start.</param>
@@ -126,6 +128,11 @@ internal static class AppHost
                 akka.WithRaftStream<TMachine>(
                     IAppClient.Returns,
                     options => options.Settings = $"max-idempotency-bytes = 64KiB, idempotency-key-retention = {ReturnsRetentionSeconds}s");
+            }
+
+            if (builder.Configuration[ImportKey] is { } file)
+            {
+                akka.WithRaftStream<RaftDatabase>(Imported, options => options.ImportFrom(file, version: 1));
             }
 
             if (kind.HasTape)

@@ -207,6 +207,16 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         return _all[^1];
     }
 
+    /// <summary>Runs code that writes the settings of another cluster, which list none of these nodes.</summary>
+    public T WithoutNodes<T>(Func<T> write)
+    {
+        ServiceNode[] nodes = [.. Nodes];
+        Nodes.Clear();
+        T result = write();
+        Nodes.AddRange(nodes);
+        return result;
+    }
+
     public string NewAddress() => $"host{++_hosts}.invalid:4251";
 
     /// <summary>The operator has stopped all processes of the previous history that are not part of the new one.</summary>

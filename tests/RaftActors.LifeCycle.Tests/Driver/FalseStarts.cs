@@ -1,4 +1,7 @@
+using Dapper;
+using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.Protocol;
@@ -18,7 +21,8 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
     {
         const double Seconds = 30;
         bool usesImage = pick % 4 == 3 && cluster.Folder is not null;
-        await nodes.GrowAndSettleAsync(usesImage ? 2 : 1);
+        bool imports = pick % 8 == 4;
+        await nodes.GrowAndSettleAsync(usesImage || imports ? 2 : 1);
         await clients.PauseAsync();
         MemoryDisk? image = usesImage ? await TakeImageAsync(cluster.Nodes[0]) : null;
         cluster.Past.OnFault(Seconds);
@@ -28,6 +32,7 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
         {
             1 => StartRenamedAsync(),
             2 => StartNewNodesAsync(),
+            _ when imports => StartWithDifferentFilesAsync(),
             _ when image is not null => StartOnImageAsync(cluster.Nodes[0], image),
             _ => StartWithoutVolumesAsync(folders),
         });
@@ -74,6 +79,43 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
         cluster.Nodes.AddRange(added);
         await ExpectNoServiceAsync(added, reason: "");
         cluster.Nodes.RemoveAll(added.Contains);
+    }
+
+    /// <summary>The nodes declare one more database, and only one of them has the real file to import. The others have a sample.</summary>
+    private async Task StartWithDifferentFilesAsync()
+    {
+        cluster.Trace.Note("  the nodes have different files to import");
+        ServiceNode holder = cluster.OneOf([.. cluster.Nodes]);
+        cluster.Nodes.ForEach(node => node.FileToImport = NewDatabase(node == holder ? "real" : "sample"));
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StartAsync()));
+        await EventLoop.DelayAsync(15);
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            StreamStatus imported = (await node.StatusAsync()).Single(status => status.Name == AppHost.Imported);
+            ThrowUnless(
+                imported.LastEntry == EntryId.Zero && imported.HealthReason?.Contains("different files", StringComparison.Ordinal) == true,
+                "different files are not refused",
+                () => $"{node} has {imported.LastEntry}, and is {imported.Health}: {imported.HealthReason}");
+        }
+
+        // The operator gives the database up.
+        StreamId id = RaftSettings.IdOf(AppHost.Imported);
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await node.Streams.StopStreamAsync(id);
+            await node.Streams.DeleteDataAsync(id, new NodeId(node.Id));
+            node.FileToImport = null;
+        }
+
+        await StopAllAsync();
+    }
+
+    private string NewDatabase(string row)
+    {
+        string file = cluster.NewFile("db");
+        using SqliteConnection connection = new($"Data Source={file};Pooling=False");
+        connection.Execute("CREATE TABLE Products (Name TEXT); INSERT INTO Products VALUES (@row)", new { row });
+        return file;
     }
 
     /// <summary>Copies a node's disk, and returns when the backups have a write that the copy lacks.</summary>

@@ -244,6 +244,7 @@ internal sealed class Life
             Procedure.SeedAtStart => new Seedings(_cluster, _nodes).RestartAllAsync(pick),
             Procedure.Downtime => new Downtime(_cluster, _nodes, _clients).PassAsync(kill: pick >= 60),
             Procedure.FalseStart => new FalseStarts(_cluster, _nodes, _clients).RunAsync(pick),
+            Procedure.Rehearse => new Rehearsals(_cluster, _tool).RunAsync(),
             Procedure.LoseAnswers => LoseAnswersAsync(pick),
             Procedure.Add => _nodes.GrowToAsync(_cluster.Nodes.Count + 1),
             Procedure.Drain => _nodes.DrainAsync(pick),

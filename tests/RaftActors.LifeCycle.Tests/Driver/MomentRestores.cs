@@ -101,7 +101,7 @@ internal sealed partial class MomentRestores(
         await (usesSetting && cluster.Nodes.Count > 1 ? new EmptyStart(cluster).RunAfterRestoreAsync(inspector) : Task.CompletedTask);
     }
 
-    private static string Text(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
+    public static string Text(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 
     private static DateTimeOffset Parse(string? time) => DateTimeOffset.Parse(time!, CultureInfo.InvariantCulture);
 
@@ -178,12 +178,8 @@ internal sealed partial class MomentRestores(
     /// <summary>Restores the folder for a cluster of one node, which gets every stream and never starts.</summary>
     private Task<Tool.Result> TryRestoreAsync(string options)
     {
-        ServiceNode[] nodes = [.. cluster.Nodes];
-        cluster.Nodes.Clear();
         ServiceNode trial = new(cluster, 1, "trial.invalid:4251", deployments.Finalized);
-        Task<Tool.Result> run = _reader.RunAsync($"restore --from {Folder.Root}{options} --as rehearsal".Split(' '), trial);
-        cluster.Nodes.AddRange(nodes);
-        return run;
+        return cluster.WithoutNodes(() => _reader.RunAsync($"restore --from {Folder.Root}{options} --as rehearsal".Split(' '), trial));
     }
 
     private DateTimeOffset EndOf(Past.History history) =>

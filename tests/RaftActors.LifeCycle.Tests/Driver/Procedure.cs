@@ -72,4 +72,5 @@ internal enum Procedure
     DeployOtherResults,
     FillKeys,
     FalseStart,
+    Rehearse,
 }

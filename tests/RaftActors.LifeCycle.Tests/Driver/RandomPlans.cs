@@ -23,7 +23,8 @@ internal static class RandomPlans
 
     private static readonly Procedure[] Common =
     [
-        .. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart, Procedure.LoseAnswers, Procedure.FalseStart]),
+        .. Enum.GetValues<Procedure>()
+            .Except([Procedure.RestoreMoment, Procedure.SeedAtStart, Procedure.LoseAnswers, Procedure.FalseStart, Procedure.Rehearse]),
     ];
 
     // The operator's procedures come more often than the long scripts of mistakes and failures.
@@ -127,14 +128,15 @@ internal static class RandomPlans
         }
 
         // The same life with a folder, which it restores at its end. Before that, two in five have commands skipped by an operator, and two
-        // in five by the runtime. One in five restores twice.
+        // in five by the runtime. One in five restores twice, and one in three has rehearsed it.
         Plan WithBackups()
         {
             Step[] again = random.Next(5) == 0 ? [DrawStep(OneOf(possible)), DrawStep(Procedure.RestoreMoment)] : [];
             Disturbance fault = OneOf(Disturbance.None, Disturbance.FolderFault);
             Step[] skip = random.Next(5) < 2 ? [new Step(Procedure.Skip, random.Next(120), Disturbance.None)] : [];
             Step[] bad = random.Next(5) < 2 ? [new Step(Procedure.Wait, 0, Disturbance.BadCommands)] : [];
-            Step[] steps = [.. plan.Steps, .. skip, .. bad, DrawStep(Procedure.RestoreMoment), .. again];
+            Step[] rehearsal = seed % 3 == 0 ? [new Step(Procedure.Rehearse, 0, Disturbance.None)] : [];
+            Step[] steps = [.. plan.Steps, .. rehearsal, .. skip, .. bad, DrawStep(Procedure.RestoreMoment), .. again];
             steps = Array.ConvertAll(steps, step => step with { Disturbance = step.Disturbance | (fault & AllowedIn(step.Procedure)) });
 
             // Only a restore without faults can use the setting.
@@ -184,7 +186,7 @@ internal static class RandomPlans
     {
         Procedure.LoseShards => plan.IsSharded,
         Procedure.Purge or Procedure.ReaderLeaves when plan.Setup.HasFlag(Setup.Unheld) => false,
-        Procedure.RestoreMoment => plan.HasBackups,
+        Procedure.RestoreMoment or Procedure.Rehearse => plan.HasBackups,
         Procedure.SeedAtStart => plan.Setup.HasFlag(Setup.OneCall) && !plan.IsSharded,
         Procedure.LoseAnswers => plan.Setup.HasFlag(Setup.Tiny) && !plan.IsSharded,
 

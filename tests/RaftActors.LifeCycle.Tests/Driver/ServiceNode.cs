@@ -35,6 +35,9 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public bool Joins { get; set; }
 
+    /// <summary>From its next start on, it declares <see cref="AppHost.Imported"/> with this file. Null for no such stream.</summary>
+    public string? FileToImport { get; set; }
+
     /// <summary>It runs alone on a disk that it will not keep, so the invariants of the protocol do not watch it.</summary>
     public bool IsOnOldImage { get; set; }
 
@@ -161,6 +164,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         (machine.IsPartitioned, HasHadDiskError) = (IsIsolated, false);
         HostApplicationBuilder builder = cluster.NewBuilder($"{this}", machine, cluster.WriteSettings(machine, this));
         builder.Configuration["Raft:Hocon"] += $"\n{hocon}";
+        builder.Configuration[AppHost.ImportKey] = FileToImport;
         cluster.Folder?.Mount(this, machine, builder.Configuration);
         if (RestoreUntil is not null)
         {
