@@ -76,6 +76,14 @@ public sealed class StartSpec
     }
 
     [Fact]
+    public async Task Relative_data_folder_must_be_refused_outside_of_development()
+    {
+        await using TestCluster cluster = TestCluster.Prepare(1, "raft-actors.development = off");
+        KvNodeSettings settings = cluster.SettingsOf(1) with { DataFolder = Path.GetRelativePath(".", DataOf(cluster)) };
+        Assert.Contains("must be an absolute path", await FailsAsync(settings, Configuration), StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Trait("Tier", "Extended")]
     public async Task Data_folder_of_another_node_or_cluster_must_be_refused_untouched()
     {
