@@ -5,6 +5,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Journal;
@@ -97,7 +98,7 @@ internal static class RestoreCommand
     public static async Task<Config> LoadAsync(string path, uint? nodeId, string? dataPath, CancellationToken cancellationToken)
     {
         Config config = Offline.WithFallback(await ReadAsync(path, nodeId, dataPath, cancellationToken).ConfigureAwait(false));
-        return PluginSettings.Journal(config) is "" or "akka.persistence.journal.inmem"
+        return LogStores.IsInMemory(config)
             ? throw new ConfigFileException("The journal of this node is in memory (akka.persistence.journal.plugin), so its data is lost.")
             : config;
     }

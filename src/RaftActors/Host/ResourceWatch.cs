@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Diagnostics.Resources;
 using RaftActors.Internal.Members;
@@ -37,7 +38,7 @@ internal sealed class ResourceWatch(ActorSystem system, NodeEnvironment environm
         }
 
         Config config = system.Settings.Config;
-        string journal = JournalInventory.PluginOf(config, environment.Settings);
+        string journal = LogStores.JournalOf(config);
         _resources.Watch(VolumeOf("journal", JournalInventory.IsWal(config, journal) ? config.GetString($"{journal}.directory") : null));
         string store = environment.SnapshotPlugin is { Length: > 0 } own ? own : config.GetString(SqlPlugin.SnapshotStoreKey, "");
         _resources.Snapshots = VolumeOf("snapshots", StoreFolder.OfSnapshots(system.Settings.Config, store), isNeededForWrites: false);

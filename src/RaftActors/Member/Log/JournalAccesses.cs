@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Persistence;
 
@@ -28,7 +29,7 @@ internal static class JournalAccesses
     /// <summary>Null unless the journal is the write-ahead log, and no event adapter is bound to the events of streams.</summary>
     private static WriteGroup? GroupOf(ActorSystem system, RaftSettings settings)
     {
-        string plugin = JournalInventory.PluginOf(system.Settings.Config, settings);
+        string plugin = LogStores.JournalOf(system.Settings.Config);
         if (!JournalInventory.IsWal(system.Settings.Config, plugin))
         {
             return null;

@@ -219,7 +219,7 @@ internal sealed class OldDiskCheck
     {
         _kept = DiskRecord.ReadKept(_node.Environment.StateDirectory);
         Config config = _node.ActorSystem.Settings.Config;
-        string journal = JournalInventory.PluginOf(config, _node.Settings);
+        string journal = LogStores.JournalOf(config);
         if (JournalInventory.IsWal(config, journal) && config.GetString($"{journal}.directory") is var log && Directory.Exists(log))
         {
             _repairedAt = Directory.GetDirectories(log).Max(TimeOfRepair);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
@@ -120,7 +121,7 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
     private async Task<Finding[]> PurgeSharedAsync(string[] absentBefore)
     {
         ActorSystem system = node.ActorSystem;
-        string plugin = JournalInventory.PluginOf(system.Settings.Config, node.Settings);
+        string plugin = LogStores.JournalOf(system.Settings.Config);
         JournalInventory? journal = JournalInventory.Of(system, node.Settings);
         List<Finding> found =
         [

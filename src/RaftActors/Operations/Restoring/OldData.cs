@@ -1,6 +1,8 @@
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Disk;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Configuration.Files;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Log.Databases;
@@ -21,7 +23,7 @@ internal static class OldData
     public static string[] MoveAside(Config config, NodeEnvironment environment, long moment)
     {
         RaftSettings settings = environment.Settings;
-        string journal = JournalInventory.PluginOf(config, settings);
+        string journal = LogStores.JournalOf(config);
         if (!JournalInventory.IsWal(config, journal))
         {
             return [];
@@ -37,16 +39,13 @@ internal static class OldData
         string?[] configured = [log, StoreFolder.OfSnapshots(config, environment.SnapshotPlugin), environment.StateDirectory];
         string[] folders = [.. configured.OfType<string>().Select(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)))];
         string?[] others = [settings.Backup?.Folder, settings.Restore?.From, Environment.CurrentDirectory];
-        if (folders.FirstOrDefault(folder => others.Any(other => other is not null && IsWithin(other, folder))) is { } shared)
+        if (folders.FirstOrDefault(folder => others.Any(other => other is not null && Folders.Contains(folder, other))) is { } shared)
         {
             throw new IOException($"{shared} holds more than this node's data. Move that data aside yourself");
         }
 
         return [.. folders.Distinct().Where(HasData).Select(folder => Move(folder, moment)).Distinct()];
     }
-
-    private static bool IsWithin(string path, string folder) =>
-        $"{path}{Path.DirectorySeparatorChar}".StartsWith($"{folder}{Path.DirectorySeparatorChar}", StringComparison.Ordinal);
 
     private static bool HasData(string folder) => Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any();
 

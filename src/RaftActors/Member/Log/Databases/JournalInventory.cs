@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Members.Log.Databases;
@@ -27,7 +28,7 @@ internal sealed record JournalInventory(string Place, Func<Task<string[]>> ReadA
 
         return SqlPlugin.Find(config, settings.JournalPlugin, SqlPlugin.JournalKey) is { } sqlite
             ? new(SqliteDatabase.FileOf(sqlite.Connection)!, () => Task.Run(() => ReadSqliteAsync(sqlite)))
-            : new(Path.GetFullPath(path), () => ReadWalAsync(system, PluginOf(config, settings)));
+            : new(Path.GetFullPath(path), () => ReadWalAsync(system, LogStores.JournalOf(config)));
     }
 
     /// <summary>The folder or file of such a journal, which may be relative, and the setting that names it. Null for any other.</summary>
@@ -38,16 +39,13 @@ internal sealed record JournalInventory(string Place, Func<Task<string[]>> ReadA
             return SqliteDatabase.ConfiguredFileOf(sqlite.Connection) is { } file ? ($"{sqlite.Path}.connection-string", file) : null;
         }
 
-        string plugin = PluginOf(config, settings);
+        string plugin = LogStores.JournalOf(config);
         string key = $"{plugin}.directory";
         return IsWal(config, plugin) && config.GetString(key, null) is { Length: > 0 } directory ? (key, directory) : null;
     }
 
     public static bool IsWal(Config config, string plugin) =>
         plugin.Length > 0 && config.GetString($"{plugin}.class", null)?.Split(',')[0].Trim() == WalClass;
-
-    public static string PluginOf(Config config, RaftSettings settings) =>
-        settings.JournalPlugin.Length > 0 ? settings.JournalPlugin : config.GetString(SqlPlugin.JournalKey, null) ?? string.Empty;
 
     private static async Task<string[]> ReadWalAsync(ActorSystem system, string plugin)
     {
