@@ -55,6 +55,7 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
         }
 
         await ExpectNoServiceAsync([.. cluster.Nodes], "no empty stream is founded");
+        await StopAllAsync();
         foreach ((ServiceNode node, MemoryDisk disk) in cluster.Nodes.Zip(disks))
         {
             node.Disk = disk;
@@ -67,6 +68,8 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
         cluster.Trace.Note("  the declared stream has another ID");
         cluster.OrdersId = 7;
         await ExpectNoServiceAsync([.. cluster.Nodes], "does not declare");
+        await (cluster.IsOnDisk ? GiveUpAsync(new StreamId(cluster.OrdersId.Value)) : Task.CompletedTask);
+        await StopAllAsync();
         cluster.OrdersId = null;
     }
 
@@ -78,6 +81,7 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
         ServiceNode[] added = [.. Enumerable.Range(0, cluster.Nodes.Count + 1).Select(_ => cluster.NewNode(cluster.NextId, build))];
         cluster.Nodes.AddRange(added);
         await ExpectNoServiceAsync(added, reason: "");
+        await StopAllAsync();
         cluster.Nodes.RemoveAll(added.Contains);
     }
 
@@ -98,16 +102,9 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
                 () => $"{node} has {imported.LastEntry}, and is {imported.Health}: {imported.HealthReason}");
         }
 
-        // The operator gives the database up.
-        StreamId id = RaftSettings.IdOf(AppHost.Imported);
-        foreach (ServiceNode node in cluster.Nodes)
-        {
-            await node.Streams.StopStreamAsync(id);
-            await node.Streams.DeleteDataAsync(id, new NodeId(node.Id));
-            node.FileToImport = null;
-        }
-
+        await GiveUpAsync(RaftSettings.IdOf(AppHost.Imported));
         await StopAllAsync();
+        cluster.Nodes.ForEach(node => node.FileToImport = null);
     }
 
     private string NewDatabase(string row)
@@ -147,7 +144,7 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
         (node.Disk, node.IsOnOldImage) = (current, false);
     }
 
-    /// <summary>Starts these nodes, checks them, and stops them again.</summary>
+    /// <summary>Starts these nodes, and checks them.</summary>
     private async Task ExpectNoServiceAsync(ServiceNode[] started, string reason)
     {
         await Task.WhenAll(started.Select(node => node.StartAsync()));
@@ -162,8 +159,16 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
                 "a node without its data does not say so",
                 () => $"{node} is {ready.Status}: {ready.Description}");
         }
+    }
 
-        await StopAllAsync();
+    /// <summary>The operator deletes what a stream has left that was never founded, such as its empty store.</summary>
+    private async Task GiveUpAsync(StreamId id)
+    {
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await node.Streams.StopStreamAsync(id);
+            await node.Streams.DeleteDataAsync(id, new NodeId(node.Id));
+        }
     }
 
     private Task StopAllAsync() => Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync(kill: false)));
