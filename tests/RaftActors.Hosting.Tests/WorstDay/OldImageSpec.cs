@@ -122,6 +122,40 @@ public sealed class OldImageSpec
     }
 
     [Fact]
+    public async Task A_node_that_was_down_while_a_restore_was_undone_must_catch_up_and_back_up_again()
+    {
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
+        _ = await RestoreAndRewindAsync(bank);
+        bank.AcceptLossUntil = Text(DateTimeOffset.UtcNow);
+        await Task.WhenAll(bank.Hosts.StartAsync(1), bank.Hosts.StartAsync(2));
+        await WaitAsync(20);
+
+        bank.AcceptLossUntil = null;
+        await bank.Hosts.StartAsync(3);
+        await WaitAsync(120);
+
+        Assert.Equal(2, await bank.BalanceAsync());
+        Assert.Equal(HealthStatus.Healthy, (await bank.HealthAsync(3)).Status);
+    }
+
+    [Fact]
+    public async Task A_majority_on_disks_from_before_a_restore_must_be_told_to_use_the_current_ones()
+    {
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
+        Dictionary<int, MemoryDisk> restored = await RestoreAndRewindAsync(bank);
+        bank.Hosts.Mount(3, restored[3]);
+
+        await RestartAsync(bank);
+        await Assert.ThrowsAnyAsync<RaftActorsException>(bank.BalanceAsync);
+        Expect(await StatusAsync(bank), 0, "the data of nodes 1 and 2 is from before a restore");
+
+        await bank.Hosts.StopAllAsync();
+        Array.ForEach([1, 2], node => bank.Hosts.Mount(node, restored[node]));
+        await bank.StartAsync();
+        Assert.Equal(5, await bank.BalanceAsync());
+    }
+
+    [Fact]
     public async Task A_stream_that_was_added_after_a_restore_must_not_be_founded_on_a_disk_from_before_it()
     {
         await using BackedUpBank bank = await new BackedUpBank(1).StartAsync();

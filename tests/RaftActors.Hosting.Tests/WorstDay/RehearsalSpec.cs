@@ -43,12 +43,7 @@ public sealed class RehearsalSpec
     public async Task Former_production_must_not_return_beside_its_successor_unless_that_may_be_a_rehearsal(bool isOfRelease070)
     {
         await using BackedUpBank former = await Bank(new(), 1).StartAsync();
-        await using BackedUpBank successor = await ElsewhereAsync(former, new(), 1, keepsBackupPath: true);
-        await former.Hosts.StopAllAsync();
-        successor.RestoreAs = "production";
-        await successor.StartAsync();
-        await successor.DepositAsync();
-        await WaitAsync(10);
+        await using BackedUpBank successor = await ReplaceAsync(former);
         if (isOfRelease070)
         {
             await successor.Hosts.StopAllAsync();
@@ -60,6 +55,27 @@ public sealed class RehearsalSpec
 
         string expected = isOfRelease070 ? "^Healthy" : "^Unhealthy.*a restore has replaced its cluster";
         Assert.Matches(expected, Describe(await former.HealthAsync(1)));
+    }
+
+    [Fact]
+    public async Task Former_production_that_has_started_without_the_folder_must_stop_when_that_returns()
+    {
+        await using BackedUpBank former = await Bank(new()).StartAsync();
+        await using BackedUpBank successor = await ReplaceAsync(former);
+        await successor.Hosts.StopAllAsync();
+        string[] files = former.Files("*.raftlog");
+        Directory.Move(former.Folder, $"{former.Folder}.mount");
+        await former.StartAsync();
+
+        Directory.Move($"{former.Folder}.mount", former.Folder);
+        await WaitAsync(70);
+        await Assert.ThrowsAnyAsync<RaftActorsException>(former.BalanceAsync);
+        await former.Hosts.StopAllAsync();
+        await former.Hosts.StartAllAsync();
+        await WaitAsync(70);
+
+        await Assert.ThrowsAnyAsync<RaftActorsException>(former.BalanceAsync);
+        Assert.Equal(files.Order(), former.Files("*.raftlog").Order());
     }
 
     [Fact]
@@ -341,6 +357,18 @@ public sealed class RehearsalSpec
         other.RestoreFrom = production.Folder;
         other.BackupPath = keepsBackupPath ? production.Folder : null;
         return other;
+    }
+
+    /// <summary>Stops a cluster, and restores it as production onto one node at another address, which backs up a further write.</summary>
+    private static async Task<BackedUpBank> ReplaceAsync(BackedUpBank former)
+    {
+        BackedUpBank successor = await ElsewhereAsync(former, new(), 1, keepsBackupPath: true);
+        await former.Hosts.StopAllAsync();
+        successor.RestoreAs = "production";
+        await successor.StartAsync();
+        await successor.DepositAsync();
+        await WaitAsync(10);
+        return successor;
     }
 
     /// <summary>A running rehearsal of three nodes that has kept the backup path. After the tool, no setting says what it is.</summary>

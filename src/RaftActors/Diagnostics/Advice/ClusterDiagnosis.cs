@@ -98,6 +98,16 @@ internal sealed class ClusterDiagnosis
 
         string problem = $"Stream {sides[0][0].Name} has separate histories, which cannot be merged: on "
             + $"{string.Join(", and on ", sides.Select(static side => Outage.Nodes([.. side.Select(static m => m.NodeId)])))}.";
+        uint[] replaced = [.. sides.SelectMany(static side => side).Where(MemberFaults.AwaitsEntries).Select(static m => m.NodeId)];
+        if (sides.Count(static side => !side.All(MemberFaults.AwaitsEntries)) == 1)
+        {
+            return new(problem)
+            {
+                First = $"The backups show that the data of {Outage.Nodes(replaced)} is from before a restore. Give each its current disk. "
+                    + "If that is gone, stop the node, move its data aside, and run this command again.",
+            };
+        }
+
         return new(problem)
         {
             First = sides.Any(static side => side.Any(static m => m.Leader != 0))
@@ -139,7 +149,7 @@ internal sealed class ClusterDiagnosis
             };
     }
 
-    /// <summary>All nodes are empty and have no backups, and only their hosts remember the data.</summary>
+    /// <summary>All nodes are empty and have no backups, and only their hosts or their snapshots show that they had data.</summary>
     private Diagnosis? NoDataLeft()
     {
         uint[] emptied = [.. _facts.Declared.Where(MemberFaults.HasHadData).Select(static report => report.NodeId).Distinct().Order()];
@@ -153,7 +163,7 @@ internal sealed class ClusterDiagnosis
             First = _facts.Silent is [_, ..] silent
                 ? $"Start {Outage.Nodes(silent)}: there may be the only current data, or none."
                 : "Check that each node has its right volume and data path. If the data is gone, restore a backup. To start empty "
-                    + "instead, delete the record that each node names in its log.",
+                    + "instead, remove what each node names in its log.",
         };
     }
 
@@ -172,7 +182,11 @@ internal sealed class ClusterDiagnosis
         string first = _facts.Silent is [_, ..] silent
             ? $"Start {Outage.Nodes(silent)}, and give each node its current disk."
             : "Give each node its current disk.";
-        return Restore(Sentence(problem), first) with { Worse = $"{SetToNow("AcceptLossUntil")} on all nodes keeps the old data." };
+        return Restore(Sentence(problem), $"If a restored cluster has replaced these nodes, keep them off. {first}") with
+        {
+            Loses = "the writes that the backups lack: the last ten seconds, and any that these nodes took on their old disks.",
+            Worse = $"{SetToNow("AcceptLossUntil")} on all nodes keeps the old data.",
+        };
 
         bool IsOnlyInBackups(MemberReport[] members)
         {

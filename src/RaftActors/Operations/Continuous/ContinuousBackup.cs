@@ -502,9 +502,14 @@ internal sealed class ContinuousBackup
             return;
         }
 
+        if (_writtenAt is null && DiskRecord.OfReplaced(own, _view.ForeignRows) is { } replaced)
+        {
+            OldDisk.StopReplaced(streams, replaced);
+        }
+
         foreach (StreamBackups rewound in streams.FindAll(stream => stream.IsRewound(own)))
         {
-            OldDisk.OnFoundLate(rewound.Stream, own);
+            OldDisk.OnFoundLate(rewound.Stream, DiskRecord.Of(own, []));
             streams.Remove(rewound);
         }
     }

@@ -55,25 +55,20 @@ internal sealed record DiskRecord
     public static DiskRecord[] ReadBackups(string root, NodeId self)
     {
         NodeRows[] all = [.. FolderLayout.NodesIn(root).Select(found => new NodeRows(Path.Combine(root, found.Name), found.Node))];
-        return [.. Read(all.Where(folder => folder.Node == self)).Select(RecordOf)];
-
-        DiskRecord RecordOf(NodeRows own)
-        {
-            DiskRecord record = Of(own, PeersOf(own));
-            NodeRows? successor = Read(all.Where(folder => folder.ReadBeginning() > record.Time)).FirstOrDefault(own.IsSucceededBy);
-            return successor is null ? record : record.SucceededBy(Of(successor, []));
-        }
+        return [.. Read(all.Where(folder => folder.Node == self)).Select(own => OfReplaced(own, all) ?? Of(own, PeersOf(own)))];
 
         // An older folder of a peer may have the end of a history that was given up.
         NodeRows[] PeersOf(NodeRows own) =>
             [.. Read(all.Where(folder => folder.Node != self && own.Last!.Peers.Contains(folder.Name))).DistinctBy(peer => peer.Node)];
+    }
 
-        static IEnumerable<NodeRows> Read(IEnumerable<NodeRows> selected)
-        {
-            NodeRows[] folders = [.. selected];
-            Array.ForEach(folders, folder => folder.Refresh());
-            return folders.Where(folder => folder.Last is not null).OrderByDescending(folder => folder.Last!.Time);
-        }
+    /// <summary>The record of a disk whose cluster a restore has replaced; null if no folder shows such a successor.</summary>
+    /// <param name="own">The folder that was written with that disk, which must have a log file.</param>
+    /// <param name="others">The other node folders.</param>
+    public static DiskRecord? OfReplaced(NodeRows own, IEnumerable<NodeRows> others)
+    {
+        NodeRows? successor = Read(others.Where(folder => folder.ReadBeginning() > own.Last!.Time)).FirstOrDefault(own.IsSucceededBy);
+        return successor is null ? null : Of(own, []).SucceededBy(Of(successor, []));
     }
 
     /// <summary>Reads the record that a node has kept; null if there is none.</summary>
@@ -107,6 +102,14 @@ internal sealed record DiskRecord
         {
             DurableFile.Write(path, Encoding.UTF8.GetBytes(OperatorJson.Write(this)));
         }
+    }
+
+    /// <summary>Reads the new log files of these folders, and returns those that have any, newest first.</summary>
+    private static IEnumerable<NodeRows> Read(IEnumerable<NodeRows> selected)
+    {
+        NodeRows[] folders = [.. selected];
+        Array.ForEach(folders, folder => folder.Refresh());
+        return folders.Where(folder => folder.Last is not null).OrderByDescending(folder => folder.Last!.Time);
     }
 
     /// <summary>

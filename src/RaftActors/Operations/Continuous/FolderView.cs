@@ -33,6 +33,9 @@ internal sealed class FolderView(string root, long started)
     /// </summary>
     public string[] Foreign { get; private set; } = [];
 
+    /// <summary>The latest rows in the <see cref="Foreign"/> folders.</summary>
+    public IEnumerable<NodeRows> ForeignRows => Foreign.Select(name => _nodes[name]);
+
     /// <summary>Lists the node folders again, and reads their new log files. It blocks.</summary>
     /// <param name="own">The folder that this process writes, which is not read; null if it has none yet.</param>
     /// <param name="retainedSince">The start of the retention period, in Unix milliseconds.</param>

@@ -113,10 +113,28 @@ internal sealed class OldDiskCheck
         started <= _repairedAt && members.All(member => member.Id == _node.NodeId || member.Kind == MemberKind.Learner);
 
     /// <summary>Stops a member from taking part that has started before the folder could be read, and is behind. It blocks.</summary>
-    public void OnFoundLate(RaftStream stream, NodeRows own)
+    public void OnFoundLate(RaftStream stream, DiskRecord record)
     {
-        DiskFinding finding = MarkBehind(stream.Id.Value, DiskRecord.Of(own, []));
+        DiskFinding finding = MarkBehind(stream.Id.Value, record);
         stream.Link.Gate.Node?.Tell(finding, ActorRefs.NoSender);
+    }
+
+    /// <summary>
+    /// Stops the members of a cluster that a restore has replaced, which have started before the folder could be read. It blocks.
+    /// </summary>
+    /// <param name="streams">The members that run.</param>
+    /// <param name="record">The result of <see cref="DiskRecord.OfReplaced"/>.</param>
+    /// <exception cref="BackupException">They are stopped. A further log file would make their history look like the newer one.</exception>
+    public void StopReplaced(List<StreamBackups> streams, DiskRecord record)
+    {
+        // The other nodes have been told to keep the old data, and have begun a later epoch. Any new tenant begins one too.
+        if (streams.Exists(stream => record.Streams.GetValueOrDefault(stream.Key.Id) is { IsTenant: false } row && stream.Term > row.Term))
+        {
+            return;
+        }
+
+        streams.FindAll(stream => record.Streams.ContainsKey(stream.Key.Id)).ForEach(stream => OnFoundLate(stream.Stream, record));
+        throw new BackupException("a restore has replaced this node's cluster");
     }
 
     /// <summary>Ends the findings about those of these members that have caught up, or whose loss has been accepted.</summary>
