@@ -66,9 +66,19 @@ public sealed class RaftPersistenceOptions
     internal void CheckInForce(ActorSystem system)
     {
         Config config = system.Settings.Config;
-        if (RaftPersistence.IsOwnPlugin(config, config.GetString(RaftPersistence.DefaultJournalKey, null)))
+        string? inForce = config.GetString(RaftPersistence.DefaultJournalKey, null);
+        if (IsDefaultPlugin && IsOtherJournal(config, inForce))
         {
-            // The application may have appended a journal after the call.
+            throw new RaftConfigurationException(
+                nameof(IsDefaultPlugin),
+                _isDefaultPlugin is null ? null : "true",
+                $"must be false, because a later call or other HOCON makes {inForce} the default journal. If actors have events in the "
+                + "replicated journal, they would no longer find them: remove the other journal instead, or add it first");
+        }
+
+        // The application may have appended a journal after the call.
+        if (RaftPersistence.IsOwnPlugin(config, inForce))
+        {
             CheckReplaces(config);
         }
 
@@ -85,20 +95,23 @@ public sealed class RaftPersistenceOptions
             throw Overridden(nameof(Voters), string.Join(", ", Voters), $"[{string.Join(", ", settings.Voters)}]");
         }
 
-        static RaftConfigurationException Overridden(string key, string value, string inForce) => new(
+        static RaftConfigurationException Overridden(string key, string value, string other) => new(
             key,
             value,
-            $"{PersistenceSettings.Path} already has {inForce}, from HOCON or another call of WithRaftPersistence. An actor system has "
+            $"{PersistenceSettings.Path} already has {other}, from HOCON or another call of WithRaftPersistence. An actor system has "
             + "one replicated journal, so set this in one place");
     }
+
+    private static bool IsOtherJournal(Config config, string? plugin) =>
+        plugin is not (null or "" or "akka.persistence.journal.inmem" or RaftPersistence.JournalPluginId)
+        && !RaftPersistence.IsOwnPlugin(config, plugin);
 
     private static string? FindOtherJournal(Config config)
     {
         for (Config? layer = config; layer is not null; layer = layer.Fallback)
         {
             string? plugin = layer.GetString(RaftPersistence.DefaultJournalKey, null);
-            if (plugin is not (null or "" or "akka.persistence.journal.inmem" or RaftPersistence.JournalPluginId)
-                && !RaftPersistence.IsOwnPlugin(config, plugin))
+            if (IsOtherJournal(config, plugin))
             {
                 return plugin;
             }

@@ -197,6 +197,41 @@ public sealed class AdmissionSpec : IAsyncLifetime
         await MustNotServeAsync(await StartAsync(sqlite), "holds a write-ahead log that it does not use");
     }
 
+    [Fact]
+    public async Task A_journal_in_memory_for_actors_must_not_take_the_place_of_the_write_ahead_log()
+    {
+        const string Memory = "akka.persistence.journal.plugin = akka.persistence.journal.inmem";
+        LogIndex first = await FoundAsync();
+
+        RaftConfigurationException refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAsync(Memory));
+        Assert.Equal("raft-actors.journal.plugin", refusal.Key);
+        await _cluster.StopAsync(1);
+
+        Assert.True(first < await WriteAndStopAsync(await StartAsync($$"""
+            {{Memory}}
+            raft-actors.journal { plugin = raft-actors.journal.wal, snapshot-plugin = raft-actors.snapshot-store.file }
+            """)));
+    }
+
+    [Fact]
+    public async Task A_new_container_without_its_log_must_not_found_a_stream_beside_the_snapshots()
+    {
+        LogIndex first = await FoundAsync();
+        RaftStream stream = await StartAsync();
+        await stream.WriteAsync(new byte[1]);
+        await stream.TakeSnapshotAsync();
+        await _cluster.StopAsync(1);
+        TemporaryFolder.Delete(_cluster.Folder.File("host1"));
+        TemporaryFolder.Delete(Path.Combine(_cluster.DataOf(1), "log"));
+
+        string snapshots = Path.Combine(_cluster.DataOf(1), "snapshots");
+        await MustNotServeAsync(await StartAsync(), $"has had data in this stream, as {snapshots}");
+        await _cluster.StopAsync(1);
+
+        TemporaryFolder.Delete(snapshots);
+        Assert.Equal(first, await WriteAndStopAsync(await StartAsync()));
+    }
+
     [Theory]
     [InlineData("name = orders", "name = sales", "orders")]
     [InlineData("id = 1, name = sales", "id = 2, name = sales", "1")]

@@ -112,6 +112,21 @@ public sealed class HostingSpec
         Assert.Equal(1, await Diary.Start(cluster.System(1), "diary").Ask<long>("entry", Poll.Limit));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_journal_that_a_later_call_makes_the_default_must_stop_the_start(bool isSet)
+    {
+        await using HostCluster cluster = new(1, streams: akka => akka
+            .WithRaftPersistence(isSet ? options => options.IsDefaultPlugin = true : null)
+            .AddHocon("akka.persistence.journal.plugin = akka.persistence.journal.sql", HoconAddMode.Prepend));
+
+        RaftConfigurationException refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => cluster.StartAsync(1));
+
+        Assert.Equal("IsDefaultPlugin", refusal.Key);
+        Assert.Contains("makes akka.persistence.journal.sql the default journal", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Options_that_earlier_settings_override_must_stop_the_start()
     {

@@ -14,6 +14,11 @@ internal sealed record FoundingVeto(NodeId By, string Reason)
         + "follow 'raftactors status', which knows whether another node still has the data. If none has, restore a backup, with a new time "
         + $"in Raft:RestoreUntil. To start empty instead, delete {record}");
 
+    public static FoundingVeto OfSnapshots(NodeId self, string folder) => new(
+        self,
+        $"this node has had data in this stream, as {folder} shows, and has no log of it, so no empty stream is founded. Check the volume "
+        + "and the path of its log, and follow 'raftactors status'. To start empty instead, move that folder away");
+
     public static FoundingVeto OfRehearsal(NodeId self) => new(
         self,
         "this node belongs to a rehearsal and has restored nothing, so no empty stream is founded. Set Raft:RestoreUntil on all nodes. "

@@ -54,8 +54,7 @@ internal sealed class SnapshotStorage(
 
     private Func<bool>? HasMemberEnded { get; init; }
 
-    // An id of its own, because old snapshots are deleted by range. Akka's local store finds files by the beginning of the id.
-    private string VerdictId => $"verdict-of-{persistenceId}";
+    private string VerdictId => VerdictIdOf(persistenceId);
 
     /// <summary>The snapshots of a member. The store is looked up when it is needed: a stream without snapshots needs none.</summary>
     public static Lazy<SnapshotStorage> Of(StreamLink member, NodeEnvironment environment, ActorSystem system) => new(() =>
@@ -71,6 +70,12 @@ internal sealed class SnapshotStorage(
 
     /// <summary>Under which name the snapshots of a member are stored.</summary>
     public static string IdOf(string persistenceId) => $"{persistenceId}-snapshots";
+
+    /// <summary>
+    /// Under which name the verdict about the snapshots of that name is stored. It has its own, because old snapshots are deleted by range,
+    /// and Akka's local store finds files by the beginning of the name.
+    /// </summary>
+    public static string VerdictIdOf(string snapshotsId) => $"verdict-of-{snapshotsId}";
 
     /// <summary>To be called before the first block: what an unfinished snapshot may have left under this index is none from here on.</summary>
     public async Task BeginAsync(LogIndex snapshot)

@@ -71,7 +71,8 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
 
         BackupEvidence? backups = node.Settings.Backup is { } backup ? new(backup.Folder) : null;
         bool hasSigns = backups is not null || stored.Streams.Any() || IsRehearsal
-            || _surroundings is { AbandonedLog: not null } or { Record.Exists: true } or { Former.Length: > 0 };
+            || _surroundings is { AbandonedLog: not null } or { Record.Exists: true } or { Former.Length: > 0 }
+            || FindInSnapshots(member) is not null;
         return hasSigns ? () => Task.Run(() => FindVetoAsync(member, backups)) : null;
     }
 
@@ -123,6 +124,7 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
 
             return await FindInBackupsAsync(member.NodeId, backups).ConfigureAwait(false)
                 ?? await FindOnHostAsync(member.NodeId).ConfigureAwait(false)
+                ?? FindInSnapshots(member)
                 ?? await FindInLogStoreAsync(member).ConfigureAwait(false);
         }
         catch (Exception e)
@@ -151,6 +153,12 @@ internal sealed class NodeAdmission(RaftStreams node, StoredDataCheck stored, IL
         };
         return veto is null || await HoldsAnyAsync(self, KnownStreams).ConfigureAwait(false) ? null : veto;
     }
+
+    /// <summary>The snapshots may be on another volume than the log. A new history would soon delete them.</summary>
+    private FoundingVeto? FindInSnapshots(StreamDefinition member) =>
+        DataPaths.FindSnapshots(node.ActorSystem.Settings.Config, member) is { } folder
+            ? FoundingVeto.OfSnapshots(member.NodeId, folder)
+            : null;
 
     /// <summary>Data that no stream claims may be that of this stream under its former name or ID.</summary>
     private async Task<FoundingVeto?> FindInLogStoreAsync(StreamDefinition member)
