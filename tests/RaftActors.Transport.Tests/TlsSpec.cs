@@ -208,7 +208,7 @@ public sealed class TlsSpec : IDisposable
     [Fact]
     public async Task A_close_while_the_peer_sends_must_deliver_the_last_frame_and_log_nothing()
     {
-        await using LoneTransport node = await LoneTransport.StartAsync("enable-ssl = on, ssl.secret = abcdefghijklmnopqrstuvwxyz0123456789");
+        await using LoneTransport node = await LoneTransport.StartAsync("enable-ssl = on, ssl.secret = abcdefghijklmnopqrstuvwxyz012345");
         ByteString record = ByteString.CopyFrom(new byte[16_000]);
         for (int round = 0; round < 200; round++)
         {

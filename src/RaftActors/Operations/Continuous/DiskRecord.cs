@@ -63,11 +63,11 @@ internal sealed record DiskRecord
     }
 
     /// <summary>The record of a disk whose cluster a restore has replaced; null if no folder shows such a successor.</summary>
-    /// <param name="own">The folder that was written with that disk, which must have a log file.</param>
+    /// <param name="own">The folder that was written with that disk. Without a log file, it has no successor.</param>
     /// <param name="others">The other node folders.</param>
     public static DiskRecord? OfReplaced(NodeRows own, IEnumerable<NodeRows> others)
     {
-        NodeRows? successor = Read(others.Where(folder => folder.ReadBeginning() > own.Last!.Time)).FirstOrDefault(own.IsSucceededBy);
+        NodeRows? successor = Read(others.Where(folder => folder.ReadBeginning() > own.Last?.Time)).FirstOrDefault(own.IsSucceededBy);
         return successor is null ? null : Of(own, []).SucceededBy(Of(successor, []));
     }
 
