@@ -16,8 +16,6 @@ namespace RaftActors.Internal.Host;
 /// <summary>What has to be arranged with the actor system before the first stream.</summary>
 internal static class ExtensionSetup
 {
-    private const string FallbackFilterKey = "akka.persistence.journal-plugin-fallback.replay-filter.mode";
-
     public static IPeerTransport MakeTransport(ExtendedActorSystem system, string className)
     {
         const string Key = "raft-actors.remoting.transport";
@@ -62,46 +60,6 @@ internal static class ExtensionSetup
         Settings = stream.Settings,
         Join = stream.Section.HasPath("join") ? new SettingsReader(stream.Section, stream.Path).Switch("join") : settings.Join,
     };
-
-    /// <summary>
-    /// A replay filter that repairs drops events silently when two writers have mixed theirs: it would make votes and acknowledged entries disappear. Where the user
-    /// has not chosen, ours is <c>fail</c>; where the user has chosen otherwise, that must have been said twice.
-    /// </summary>
-    public static void CheckReplayFilter(ExtendedActorSystem system, RaftSettings settings, ILoggingAdapter log)
-    {
-        Config config = system.Settings.Config;
-        string plugin = LogStores.JournalOf(config);
-        BoundReplay(system, plugin);
-        string key = $"{plugin}.replay-filter.mode";
-        string? chosen = config.HasPath(key) ? config.GetString(key) : config.HasPath(FallbackFilterKey) && UserChose(config) ? config.GetString(FallbackFilterKey) : null;
-        if (chosen is null)
-        {
-            system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString($"{plugin}.replay-filter.mode = fail"));
-            LogLines.ReplayFilterSet(log, plugin);
-        }
-        else if (chosen is not ("fail" or "off"))
-        {
-            if (!settings.AllowRepairingReplayFilter)
-            {
-                throw new RaftConfigurationException(key, chosen, "must be 'fail': a repair silently drops events, and with them votes and acknowledged entries (or set raft-actors.journal.allow-repairing-replay-filter = on)");
-            }
-
-            LogLines.ReplayFilterRepairs(log, plugin, chosen);
-        }
-    }
-
-    /// <summary>Journals in databases read a thousand events at a time unless told otherwise, and these may have megabytes each.</summary>
-    private static void BoundReplay(ExtendedActorSystem system, string plugin)
-    {
-        string key = $"{plugin}.replay-batch-size";
-        if (!system.Settings.Config.HasPath(key))
-        {
-            system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString($"{key} = 32"));
-        }
-    }
-
-    // The fallback section holds Akka's own default as soon as Akka.Persistence is loaded; only something else was chosen by the user.
-    private static bool UserChose(Config config) => config.GetString(FallbackFilterKey) is not ("repair-by-discard-old" or null);
 
     private static Func<IStateMachine> StateMachineOf(ConfiguredStream stream, ExtendedActorSystem system)
     {

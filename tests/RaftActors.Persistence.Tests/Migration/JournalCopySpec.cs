@@ -94,6 +94,21 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
         static Func<string, Task> After(string name, Func<Task> change) => write => write == name ? change() : Task.CompletedTask;
     }
 
+    /// <summary>Akka.Persistence.Sql before 1.5.77 gives all rows of a node one writer ID, so such an ID returns with the entity.</summary>
+    [Fact]
+    public async Task An_entity_that_moved_to_another_node_and_back_must_keep_its_events_and_go_on()
+    {
+        await _old.WriteAsync("a", "two");
+        await _old.WriteAsync("a", "three");
+        await ChangeAsync("UPDATE journal SET writer_uuid = iif(sequence_number = 2, 'other-node', 'first-node')");
+
+        await Import().FinishAsync();
+
+        Service moved = Service.OnRaft(_cluster.System(1));
+        Assert.Equal(4, await moved.WriteAsync("a", "four"));
+        Assert.Equal(["green one", "two", "three", "four"], await moved.RecoverAsync("a"));
+    }
+
     [Fact]
     public async Task An_event_that_appears_below_the_copied_offset_must_be_named()
     {

@@ -182,41 +182,6 @@ public sealed class ConfiguredStartSpec
         }
     }
 
-    [Theory]
-    [InlineData("akka.persistence.journal.shared.replay-filter.mode = repair-by-discard-old", true)]
-    [InlineData("akka.persistence.journal.shared.replay-filter.mode = warn", true)]
-    [InlineData("akka.persistence.journal-plugin-fallback.replay-filter.mode = warn", true)]
-    [InlineData("akka.persistence.journal.shared.replay-filter.mode = repair-by-discard-old, raft-actors.journal.allow-repairing-replay-filter = on", false)]
-    [InlineData("akka.persistence.journal.shared.replay-filter.mode = fail", false)]
-    [InlineData("", false)]
-    public async Task Repairing_replay_filter_must_be_refused_unless_allowed(string hocon, bool refused)
-    {
-        ActorSystem system = ActorSystem.Create("filter", ConfigurationFactory.ParseString(hocon.Replace(", ", "\n", StringComparison.Ordinal)).WithFallback("akka.loglevel = ERROR").WithFallback(TestConfig.Fast));
-        try
-        {
-            Task<RaftStream> start = RaftStreams.Get(system).StartStreamAsync(new StreamDefinition
-            {
-                Id = TestConfig.NewStream(),
-                NodeId = new NodeId(1),
-                Members = [new Member(new NodeId(1), MemberKind.Voter, "a:1")],
-                StateMachine = () => new CountingStateMachine(),
-            });
-            if (refused)
-            {
-                RaftConfigurationException e = await Assert.ThrowsAsync<RaftConfigurationException>(() => start);
-                Assert.EndsWith("replay-filter.mode", e.Key, StringComparison.Ordinal);
-            }
-            else
-            {
-                await start;
-            }
-        }
-        finally
-        {
-            await system.Terminate();
-        }
-    }
-
     /// <summary>What the stream has when the configuration has started it.</summary>
     private static async Task<StreamMembership> MembershipOf(uint id, string hocon)
     {

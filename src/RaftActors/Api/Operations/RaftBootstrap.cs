@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Akka.Actor;
-using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Internal.Configuration;
@@ -136,7 +135,6 @@ public static class RaftBootstrap
     {
         SystemDefaults.AddWithStoresTo(system);
         RaftSettings settings = new(system.Settings.Config);
-        ExtensionSetup.CheckReplayFilter((ExtendedActorSystem)system, settings, Logging.GetLogger(system, typeof(RaftBootstrap)));
         StreamDatabases databases = new(system, settings);
         try
         {

@@ -53,7 +53,6 @@ public sealed partial class RaftStreams : IExtension
     private volatile bool _stopping;
     private volatile bool _isShuttingDown;
     private uint _nodeId;
-    private volatile bool _isFilterChecked;
     private bool _isMemoryChecked;
 
     internal RaftStreams(ExtendedActorSystem system)
@@ -181,12 +180,6 @@ public sealed partial class RaftStreams : IExtension
         definition = _copy.Confine(definition);
         Environment.Catalogs.CheckRange(definition.Id, definition.Label, definition.Catalog);
         StreamSettings settings = Check(definition);
-        if (!_isFilterChecked)
-        {
-            ExtensionSetup.CheckReplayFilter(_system, Settings, _log);
-            _isFilterChecked = true;
-        }
-
         OwnAddress.Check(definition, _transport, _system, StreamLog.Of(_system, this, definition));
         await PrepareStorageAsync(definition, cancellationToken).ConfigureAwait(false);
         Interlocked.CompareExchange(ref _nodeId, definition.NodeId.Value, 0);

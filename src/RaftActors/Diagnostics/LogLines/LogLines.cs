@@ -263,15 +263,6 @@ internal static class LogLines
             "Stream {Stream} node {Node}: entries from {First} on could not be read from the journal for {Reader}: {Reason}",
             stream, node, first, reader.IsNone ? "this member" : $"node {reader}", reason);
 
-    public static void ReplayFilterSet(ILoggingAdapter log, string plugin) =>
-        log.Event(46).Info("The replay filter of journal {Plugin} was set to fail: a repair would silently drop events", plugin);
-
-    public static void ReplayFilterRepairs(ILoggingAdapter log, string plugin, string mode) =>
-        log.Event(47).Warning(
-            "The replay filter of journal {Plugin} is '{Mode}' and may silently drop events; allowed by "
-            + "raft-actors.journal.allow-repairing-replay-filter",
-            plugin, mode);
-
     public static void NotHandled(ILoggingAdapter log, Exception cause, Type message) =>
         log.Event(48).Error(cause, "A {Message} could not be handled; nothing else is affected", message.Name);
 

@@ -105,7 +105,8 @@ internal sealed class JournalPages(long highest, bool checkWriters)
             _olderWriters.Add(_writer);
         }
 
-        // Akka's replay filter looks for this too, but only within a page.
+        // The plugin's replay filter is the application's choice, and sees only one page. If it drops an event, the next one follows a
+        // gap, or the next page begins with the dropped one.
         if (checkWriters && _olderWriters.Contains(writer))
         {
             throw new InvalidOperationException(

@@ -62,7 +62,6 @@ internal static class NodeRestore
 
             // The streams of this actor system may start long after this.
             system.ActorOf(DispatcherKeeper.Props(HoconNames.Consensus));
-            ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
             Dictionary<StreamId, StreamRestore> free =
                 await FindStreamsToWriteAsync(system, settings, databases.JournalPlugin, node, streams, options, token)

@@ -19,6 +19,9 @@ internal sealed record SqlPlugin(string Path, string Provider, string Connection
 
     private const string Commit = "synchronous_commit";
 
+    /// <summary>The plugin reads a thousand events at a time unless told otherwise, and those of streams may have megabytes each.</summary>
+    private const string SmallReplays = "replay-batch-size = 32";
+
     public bool IsSqlite => Provider.StartsWith("SQLite", StringComparison.OrdinalIgnoreCase);
 
     public bool IsPostgreSql => Provider.StartsWith("PostgreSQL", StringComparison.OrdinalIgnoreCase);
@@ -71,7 +74,7 @@ internal sealed record SqlPlugin(string Path, string Provider, string Connection
     public void AddTo(ActorSystem system)
     {
         Config section = system.Settings.Config.GetConfig(Path);
-        section = Settings(section.GetString("read-isolation-level", "")).WithFallback(section);
+        section = Settings(section.GetString("read-isolation-level", "")).WithFallback(SmallReplays).WithFallback(section);
         foreach (string key in StreamsPath.Split('.').Reverse())
         {
             section = section.Root.AtKey(key);
