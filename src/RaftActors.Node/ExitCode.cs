@@ -32,6 +32,9 @@ internal static class ExitCode
     /// <summary>Acknowledged writes were missing after all nodes of a benchmark had been killed.</summary>
     public const int WritesMissing = 9;
 
+    /// <summary>All nodes that were asked for their status have answered, and the diagnosis has found a problem.</summary>
+    public const int Problem = 10;
+
     /// <summary>Says what is wrong, and returns the code.</summary>
     public static async Task<int> FailAsync(string message, int code)
     {

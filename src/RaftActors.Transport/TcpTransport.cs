@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -109,7 +110,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
                 : Explain(e);
 
             // Without the cause: Akka.Remote shows the innermost exception only, and this one says more.
-            throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {reason}.");
+            throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {reason}.") { HResult = CodeOf(e) };
         }
     }
 
@@ -145,10 +146,20 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
         }
     }
 
-    private static string Explain(Exception e) => (e as SocketException)?.SocketErrorCode switch
+    private static int CodeOf(Exception e) => e switch
     {
-        SocketError.ConnectionRefused => "Connection refused, so the node is not running or has another port",
-        SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData => "the host name cannot be resolved",
+        SocketException { SocketErrorCode: SocketError.ConnectionRefused } => DialErrors.Refused,
+        SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData } =>
+            DialErrors.UnknownHost,
+        AuthenticationException => DialErrors.Handshake,
+        TimeoutException => DialErrors.SlowHandshake,
+        _ => e.HResult,
+    };
+
+    private static string Explain(Exception e) => CodeOf(e) switch
+    {
+        DialErrors.Refused => "Connection refused, so the node is not running or has another port",
+        DialErrors.UnknownHost => "the host name cannot be resolved",
         _ => e.Message.TrimEnd('.'),
     };
 

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Node.Watching;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
@@ -72,7 +73,7 @@ public sealed class DashboardCommandSpec(ITestOutputHelper output) : IDisposable
     public void Elections_and_changes_of_members_must_be_found_between_two_looks()
     {
         ClusterChanges changes = new();
-        NodeAnswer silent = new("b:1", [], "did not answer") { IsSilent = true };
+        NodeAnswer silent = new("b:1", [], "did not answer") { Silence = Silence.NotListening };
         NodeAnswer first = Leader("a:1", 1, 7, "1,2"), late = first, next = Leader("b:1", 2, 8, "1,2,3");
 
         Assert.Equal([("b:1", "Does not answer")], changes.Look([first, silent]));

@@ -6,25 +6,13 @@ using Xunit;
 
 namespace RaftActors.Node.Tests;
 
-/// <summary>What <c>raftactors status</c> concludes from the reports of three nodes. The reasons are those of release 0.6.0.</summary>
+/// <summary>What <c>raftactors status</c> concludes from the reports of three nodes. The codes are part of the status's format.</summary>
 public sealed class DiagnosisSpec
 {
-    private const string OldCopy = "the leader reports that this member had acknowledged entries up to 9, but its log now ends at 5: it "
-        + "was restored from an old copy of its disk, or lost part of its data. Remove it, empty its data folder, and add it again";
+    private const string OldCopy = "old-disk";
+    private const string Disputed = "contradicts-leader";
 
-    private const string Disputed = "member 2, which leads term 3, has another entry 5 than this member (entry 2:5), and here entries "
-        + "up to 5 are committed. One of the two runs on an old copy of its disk, or on that of another cluster.";
-
-    private const string Throws = "applying the entries 812 to 812 failed: Attempted to divide by zero.";
-
-    public static TheoryData<string> BadDisks =>
-    [
-        OldCopy,
-        Disputed,
-        new MemberFencedException(default, new NodeId(1)).Message,
-        "the log starts after 3:9, and no snapshot that covers what is missing can be used: it is truncated.",
-        "The journal of 'raft-1-3' is damaged at sequence number 7: it has a wrong checksum.",
-    ];
+    public static TheoryData<string> BadDisks => [OldCopy, Disputed, "fenced", "no-snapshot", "damaged-log"];
 
     [Fact]
     public void A_healthy_cluster_must_have_no_diagnosis_even_if_one_node_is_asked()
@@ -35,19 +23,19 @@ public sealed class DiagnosisSpec
 
     [Theory]
     [MemberData(nameof(BadDisks))]
-    public void One_bad_disk_must_be_removed_through_a_good_node(string reason)
+    public void One_bad_disk_must_be_removed_through_a_good_node(string code)
     {
-        Diagnosis found = Of(Member(1), Member(2), Failed(3, reason))!;
+        Diagnosis found = Of(Member(1), Member(2), Failed(3, code))!;
 
         Assert.Equal("raftactors members remove --node host1:4001 --all-streams --id 3 --system shop", found.Command);
-        Assert.Equal(reason != Disputed, found.Lines().Last() == "May lose: nothing.");
+        Assert.Equal(code != Disputed, found.Lines().Last() == "May lose: nothing.");
     }
 
     [Theory]
     [MemberData(nameof(BadDisks))]
-    public void Three_bad_disks_must_all_be_kept(string reason)
+    public void Three_bad_disks_must_all_be_kept(string code)
     {
-        MemberReport[] all = [Failed(1, reason), Failed(2, reason), Failed(3, reason)];
+        MemberReport[] all = [Failed(1, code), Failed(2, code), Failed(3, code)];
 
         Diagnosis without = Of(all)!, with = Of([.. all.Select(member => member with { BackupAgeSeconds = 0 })])!;
 
@@ -58,8 +46,9 @@ public sealed class DiagnosisSpec
     [Fact]
     public void Nodes_that_have_lost_all_data_without_backups_must_be_told_to_check_their_volumes()
     {
-        string reason = FoundingVeto.OfRecord(new NodeId(1), "/var/lib/shop/log", "/record").Reason;
-        MemberReport[] all = [.. ((uint[])[1, 2, 3]).Select(node => Leaderless(node) with { LastIndex = 0, HealthReason = reason })];
+        Faults fault = FoundingVeto.OfRecord(new NodeId(1), "/var/lib/shop/log", "/record").Fault;
+        string[]? codes = MemberFaults.Write(fault, StreamHealth.NoLeader);
+        MemberReport[] all = [.. ((uint[])[1, 2, 3]).Select(node => Leaderless(node) with { LastIndex = 0, Faults = codes })];
 
         Diagnosis found = Of(all)!;
 
@@ -98,11 +87,9 @@ public sealed class DiagnosisSpec
     [Fact]
     public void An_entry_must_be_skipped_only_if_it_stops_all_members()
     {
-        Assert.StartsWith("raftactors rebuild --node host3:4001 --stream stock", Of(Member(1), Member(2), Failed(3, Throws))!.Command);
+        Assert.StartsWith("raftactors rebuild --node host3:4001 --stream stock", Of(Member(1), Member(2), Stopped(3))!.Command);
         Assert.Contains("--stream stock --index 812", Of(Stopped(1), Stopped(2), Stopped(3))!.Command, StringComparison.Ordinal);
         Assert.Contains("members remove --node host1:4001 --stream stock --id 3", Of(Stopped(1), Stopped(2), null)!.Command);
-
-        static MemberReport Stopped(uint node) => Member(node) with { Health = "failed", HealthReason = Throws, Ready = false };
     }
 
     [Theory]
@@ -111,13 +98,12 @@ public sealed class DiagnosisSpec
     public void A_lost_node_of_a_stopped_tenant_must_be_drained_only_if_enough_nodes_remain(int remaining, string command)
     {
         uint[] running = [.. ((uint[])[1, 2, 4]).Take(remaining)];
-        List<(string, IReadOnlyList<MemberReport>?)> answers = [("host3:4001", null)];
+        List<NodeAnswer> answers = [Silent(3, Silence.NotListening)];
         foreach (uint node in running)
         {
-            MemberReport tenant = Member(node) with { StreamId = 8, Stream = "shops/ann", Addresses = null };
-            MemberReport stopped = tenant with { Health = "failed", HealthReason = Throws, Ready = false };
+            MemberReport stopped = Stopped(node) with { StreamId = 8, Stream = "shops/ann", Addresses = null };
             MemberReport declared = Member(node) with { Membership = new([.. running, 3], [], [], []) };
-            answers.Add(($"host{node}:4001", node == 4 ? [declared] : [declared, stopped]));
+            answers.Add(new($"host{node}:4001", node == 4 ? [declared] : [declared, stopped]));
         }
 
         Diagnosis found = ClusterDiagnosis.Of(answers, " --system shop", DateTimeOffset.UnixEpoch)!;
@@ -136,6 +122,87 @@ public sealed class DiagnosisSpec
     }
 
     [Fact]
+    public void Only_the_history_that_a_restore_has_replaced_must_be_called_old()
+    {
+        MemberReport behind = Failed(2, OldCopy, "awaits-entries");
+
+        Diagnosis found = Of(Leaderless(1), behind, behind with { NodeId = 3, Identity = "000002" })!;
+
+        Assert.StartsWith("The backups show that the data of node 3 is from before a restore", found.First, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(nameof(Silence.Credentials), "secret")]
+    [InlineData(nameof(Silence.OtherSystem), "another name")]
+    [InlineData(nameof(Silence.Refusal), "refuses")]
+    [InlineData(nameof(Silence.Unresponsive), "in time")]
+    public void Nodes_that_run_must_not_be_given_up(string cause, string words)
+    {
+        Silence silence = Enum.Parse<Silence>(cause);
+        NodeAnswer[][] clusters =
+        [
+            [Answer(Leaderless(1)), Silent(2, silence), Silent(3, silence)],
+            [Answer(Leaderless(1) with { BackedUpIndex = 99 }), Silent(2, Silence.NotListening), Silent(3, silence)],
+            [Answer(Failed(1, OldCopy, "awaits-entries") with { BackedUpIndex = 99 }), Silent(2, silence), Silent(3, silence)],
+            [Answer(Member(1)), Answer(Member(2)), Silent(3, silence)],
+        ];
+
+        Assert.All(clusters.Select(answers => ClusterDiagnosis.Of(answers, "", default)!), found =>
+        {
+            Assert.Contains(words, found.Problem, StringComparison.Ordinal);
+            Assert.Equal((null, null, null), (found.Command, found.Worse, found.Loses));
+        });
+    }
+
+    [Theory]
+    [InlineData(nameof(Silence.NotListening), false)]
+    [InlineData(nameof(Silence.NoConnection), true)]
+    [InlineData(nameof(Silence.UnknownHost), true)]
+    public void Nodes_that_may_only_be_cut_off_must_be_given_up_only_after_a_check_of_the_network(string cause, bool mayRun)
+    {
+        Silence silence = Enum.Parse<Silence>(cause);
+
+        Diagnosis found = ClusterDiagnosis.Of([Answer(Leaderless(1)), Silent(2, silence), Silent(3, silence)], "", default)!;
+
+        Assert.Equal("raftactors nodes recover --node host1:4001 --id 2 --id 3", found.Command);
+        Assert.Equal(mayRun, found.First!.StartsWith("Check the network", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("of-a-later-release")]
+    public void A_failure_without_a_known_code_must_be_shown_and_lead_to_no_command(string? code)
+    {
+        MemberReport unexplained = Failed(3) with { Faults = code is null ? null : [code], Failure = "The journal is damaged" };
+
+        Diagnosis found = Of(Failed(1, OldCopy), Failed(2, OldCopy), unexplained)!;
+
+        Assert.Equal(("On node 3, stream stock is failed: The journal is damaged.", null), (found.Problem, found.Command));
+    }
+
+    [Fact]
+    public void The_wording_of_a_reason_must_lead_to_no_advice()
+    {
+        const string Reason = "applying entry 7 failed: The journal is damaged, and this member is fenced";
+        string[]? codes = MemberFaults.Write(Faults.None, StreamHealth.Failed);
+
+        Diagnosis found = Of(Member(1), Member(2), Failed(3) with { Faults = codes, Failure = Reason })!;
+
+        Assert.Equal((null, null), (found.First, found.Command));
+    }
+
+    [Fact]
+    public void A_stream_that_only_an_old_disk_still_has_must_not_lead_to_a_restore_of_healthy_nodes()
+    {
+        MemberReport old = Failed(3, OldCopy, "awaits-entries") with { BackedUpIndex = 99 };
+        MemberReport deleted = old with { StreamId = 8, Stream = "shops/ann", Addresses = null };
+
+        Diagnosis found = ClusterDiagnosis.Of([Answer(Member(1)), Answer(Member(2)), new("host3:4001", [old, deleted])], "", default)!;
+
+        Assert.Equal(("Node 3 runs on an old copy of its disk.", null), (found.Problem, found.Command));
+    }
+
+    [Fact]
     public void Names_must_control_neither_the_terminal_nor_the_shell()
     {
         MemberReport[] members = [Member(1), Member(2), Member(3) with { Health = "diverged", Ready = false, HealthReason = "\e[2J" }];
@@ -148,9 +215,13 @@ public sealed class DiagnosisSpec
 
     /// <summary>Null stands for the node at that place, which does not answer.</summary>
     private static Diagnosis? Of(params MemberReport?[] members) => ClusterDiagnosis.Of(
-        [.. members.Select((m, i) => ($"host{m?.NodeId ?? (uint)i + 1}:4001", m is null ? null : (IReadOnlyList<MemberReport>?)[m]))],
+        [.. members.Select((m, i) => m is null ? Silent(i + 1, Silence.NotListening) : Answer(m))],
         " --system shop",
         new DateTimeOffset(2027, 1, 2, 14, 3, 0, TimeSpan.Zero));
+
+    private static NodeAnswer Answer(MemberReport member) => new($"host{member.NodeId}:4001", [member]);
+
+    private static NodeAnswer Silent(int node, Silence cause) => new($"host{node}:4001", [], "did not answer") { Silence = cause };
 
     private static MemberReport Member(uint node) => new()
     {
@@ -171,5 +242,8 @@ public sealed class DiagnosisSpec
     private static MemberReport Leaderless(uint node) =>
         Member(node) with { Role = "follower", Leader = 0, Health = "noleader", Ready = false };
 
-    private static MemberReport Failed(uint node, string reason) => Leaderless(node) with { Health = "failed", Failure = reason };
+    private static MemberReport Failed(uint node, params string[] codes) => Leaderless(node) with { Health = "failed", Faults = codes };
+
+    private static MemberReport Stopped(uint node) =>
+        Member(node) with { Health = "failed", Faults = ["state-machine-failed"], StoppedAt = 812, Ready = false };
 }

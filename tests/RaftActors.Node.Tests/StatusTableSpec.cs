@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Node.Watching;
 using Spectre.Console;
 using Xunit;
@@ -40,6 +41,37 @@ public sealed class StatusTableSpec
 
         Assert.Equal($"raft-persistence|1|localhost:4001|follower|{rest}", string.Join('|', Cells(lines, "localhost:4001")));
         Assert.All(reason?.Split(' ') ?? [], word => Assert.Contains(lines, line => line.Contains(word, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Indexes_that_a_restore_has_skipped_must_not_count_as_lag()
+    {
+        const long Restored = 68_808_130_691_083;
+        MemberReport[] members =
+        [
+            Report(1, "leader", Restored, Restored) with { Identity = "02" },
+            Report(2, "follower", Restored, Restored - 3) with { Identity = "02" },
+            Report(3, "follower", 0, 0),
+            Report(4, "follower", 9, 9) with { Identity = "01" },
+        ];
+
+        string[] lines = Shown(StatusTable.Make([.. members.Select(member => new NodeAnswer($"host:{member.NodeId}", [member]))]));
+
+        Assert.Equal(["0", "3", "?", "0"], members.Select(member => Cells(lines, $"host:{member.NodeId}")[6]));
+    }
+
+    [Theory]
+    [InlineData(100)]
+    [InlineData(100_000)]
+    public void Long_reason_must_keep_its_remedy(int words)
+    {
+        string reason = $"{string.Concat(Enumerable.Repeat("cause ", words))}so do THIS";
+        MemberReport member = Report(1, "follower", 1, 1) with { HealthReason = reason };
+
+        string[] lines = Shown(StatusTable.Make([new NodeAnswer("a:1", [member])]));
+
+        Assert.Contains(lines, line => line.Contains("THIS", StringComparison.Ordinal));
+        Assert.InRange(lines.Length, 1, 20);
     }
 
     [Fact]

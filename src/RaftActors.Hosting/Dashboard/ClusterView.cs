@@ -14,9 +14,9 @@ internal sealed partial class ClusterView
     /// <param name="options">What the commands of the diagnosis need to reach them.</param>
     public ClusterView(IReadOnlyList<DashboardNode> nodes, string options = "")
     {
-        // A node that has not answered yet is not known to be down.
-        Diagnosis = nodes.Any(n => n.Answers is null) ? null : ClusterDiagnosis.Of(
-            [.. nodes.Select(n => (n.Address, n.Answers == true ? n.Reports : null))], options, DateTimeOffset.UtcNow);
+        NodeAnswer[] answers = [.. nodes.Select(n => n.ToAnswer())];
+        Diagnosis = ClusterDiagnosis.Of(answers, options, DateTimeOffset.UtcNow);
+        HashSet<uint> separate = [.. SeparateNodes(new ClusterFacts(answers))];
         BackupAgeSeconds = ClusterFacts.BackupAgeOf(nodes.SelectMany(n => n.Reports));
         Dictionary<uint, DashboardNode> byId = nodes.Where(n => n.Id is not null).DistinctBy(n => n.Id).ToDictionary(n => n.Id!.Value);
         HashSet<MemberReport> here = new(nodes.Where(n => n.IsHere).SelectMany(n => n.Reports), ReferenceEqualityComparer.Instance);
@@ -31,7 +31,7 @@ internal sealed partial class ClusterView
         Nodes =
         [
             .. byId.Keys.Union(members.Select(m => m.Key)).Order()
-                .Select(id => Summarize(id, byId.GetValueOrDefault(id), [.. members[id]])),
+                .Select(id => Summarize(id, byId.GetValueOrDefault(id), separate.Contains(id), [.. members[id]])),
         ];
         Troubles = [.. nodes.Select(n => n.Trouble).OfType<string>()];
         ProblemSummary[] problems =
@@ -88,25 +88,49 @@ internal sealed partial class ClusterView
         }
     }
 
-    private static NodeSummary Summarize(uint id, DashboardNode? node, (DashboardStream Stream, DashboardMember Member)[] members)
+    /// <summary>The nodes outside the history that the backups show to be current, or else outside the only one that serves.</summary>
+    private static IEnumerable<uint> SeparateNodes(ClusterFacts facts)
     {
+        MemberReport[]? kept = facts.CurrentHistory
+            ?? (Array.FindAll(facts.Histories, side => side.Any(m => m.IsReady)) is [var serving] ? serving : null);
+        return facts.Histories.Where(side => side != kept).SelectMany(side => side).Select(m => m.NodeId);
+    }
+
+    private static NodeState StateOf(DashboardNode? node, bool isSeparate, DashboardMember[] members) => node switch
+    {
+        _ when isSeparate => NodeState.SeparateHistory,
+        { Answers: false } => node.Silence.IsRunning() ? NodeState.RunsWithoutAnswering : NodeState.Down,
+        { Answers: true } => node.Reports.FirstOrDefault(r => !r.IsTenant && MemberFaults.OfDisk(r) is not null) switch
+        {
+            null => NodeState.Up,
+            { LostJournal: true, LastIndex: 0 } => NodeState.LostData,
+            _ => NodeState.UnusableData,
+        },
+
         // A node that is not asked itself is judged by the leaders.
-        bool? isUp = node?.Answers ?? (members.Any(m => m.Member.IsWorking == true) ? true
-            : members.Any(m => m.Member.Trouble == DashboardStream.Unreachable) ? false : null);
+        _ when members.Any(m => m.IsWorking == true) => NodeState.Up,
+        _ => members.Any(m => m.Trouble == DashboardStream.Unreachable) ? NodeState.Down : NodeState.Unknown,
+    };
+
+    private static NodeSummary Summarize(
+        uint id, DashboardNode? node, bool isSeparate, (DashboardStream Stream, DashboardMember Member)[] members)
+    {
+        NodeState state = StateOf(node, isSeparate, [.. members.Select(m => m.Member)]);
         return new NodeSummary(
             id,
             node?.Address,
             node?.IsHere == true,
-            isUp,
+            state is NodeState.Unknown or NodeState.RunsWithoutAnswering ? null : state == NodeState.Up,
+            state.ToString(),
             members.Length,
-            isUp == false ? 0 : members.Count(m => m.Stream.Leader == id),
+            state == NodeState.Down ? 0 : members.Count(m => m.Stream.Leader == id),
             members.Count(m => m.Member.Trouble is not null));
     }
 
     [GeneratedRegex("[0-9]+", RegexOptions.None, matchTimeoutMilliseconds: Timeout.Infinite)]
     private static partial Regex Digits();
 
-    internal sealed record NodeSummary(uint Id, string? Address, bool Here, bool? Up, int Streams, int Leads, int Troubled);
+    internal sealed record NodeSummary(uint Id, string? Address, bool Here, bool? Up, string State, int Streams, int Leads, int Troubled);
 
     internal sealed record ProblemSummary(string Key, string Trouble, uint? Node, string? Reason, int Streams, string[] Examples);
 }

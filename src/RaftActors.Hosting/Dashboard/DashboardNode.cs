@@ -1,4 +1,5 @@
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Hosting.Dashboard;
 
@@ -14,4 +15,15 @@ internal sealed record DashboardNode(uint? Id, string Address, IReadOnlyList<Mem
 
     /// <summary>Why there is nothing, or not everything, from it, as a sentence.</summary>
     public string? Trouble { get; init; }
+
+    /// <summary>Why it does not answer. Meaningful only while <see cref="Answers"/> is false.</summary>
+    public Silence Silence { get; init; }
+
+    /// <summary>The same for the diagnosis.</summary>
+    public NodeAnswer ToAnswer() => Answers switch
+    {
+        true => new NodeAnswer(Address, Reports),
+        false => new NodeAnswer(Address, [], Trouble) { Silence = Silence },
+        null => new NodeAnswer(Address, Reports, Trouble ?? "has not answered yet"),
+    };
 }

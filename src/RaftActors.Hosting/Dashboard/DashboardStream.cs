@@ -109,12 +109,12 @@ internal sealed class DashboardStream
 
         // A leader counts from 0 for a peer that has not answered it yet.
         long? has = seen?.Match > 0 ? seen?.Match : report?.LastIndex;
-        long? lag = (_leader ?? _sameHistory.MaxBy(r => r.LastIndex))!.LastIndex - has;
+        long last = (_leader ?? _sameHistory.MaxBy(r => r.LastIndex))!.LastIndex;
         return new DashboardMember(
             node,
             fault is not null ? false : report is not null || seen is not null ? true : null,
             fault ?? (health != nameof(StreamHealth.Healthy) ? health : report!.IsReady ? null : "NotReady"),
-            lag < 0 ? 0 : lag)
+            has is { } index ? EntryCounter.Between(index, last) : null)
         {
             Report = report,
         };

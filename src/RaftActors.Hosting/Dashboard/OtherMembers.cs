@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Hosting.Dashboard;
 
@@ -42,9 +43,15 @@ internal sealed class OtherMembers(ActorSystem system)
                 await _admin.Channel.ProbeAsync(address, system.Name, Timeout, cancellationToken).ConfigureAwait(false);
             node.Latest = new DashboardNode(null, address, MemberReport.ReadAll(lines), Answers: true);
         }
-        catch (NodeUnreachableException)
+        catch (NodeUnreachableException e)
         {
-            node.Latest = new DashboardNode(null, address, [], Answers: false);
+            node.Latest = new DashboardNode(null, address, [], Answers: false)
+            {
+                Silence = e.Silence,
+
+                // The node's card says enough about one that is down.
+                Trouble = e.Silence.IsRunning() ? e.Message : null,
+            };
         }
     }
 

@@ -39,11 +39,18 @@ internal sealed class NodesRecovery(TargetNode node, uint[] gone, string? confir
         (Outage outage, IReadOnlyDictionary<uint, string> addresses) =
             await node.SurveyAsync(node.Admin.Channel.MinWait, token).ConfigureAwait(false);
 
+        string result = _hasRecovered ? "Nothing more was changed." : "Nothing was changed.";
+
         // The streams that are left after a round may no longer know all those nodes.
         if (gone.Except(outage.Down).Where(id => !_hasRecovered || addresses.ContainsKey(id)).ToArray() is [_, ..] wrong)
         {
-            string result = _hasRecovered ? "Nothing more was changed." : "Nothing was changed.";
             string problem = $"{Outage.Nodes(wrong)}: running, or not known to {node}. {result}";
+            return await ExitCode.FailAsync(problem, ExitCode.Failure).ConfigureAwait(false);
+        }
+
+        if (outage.WhyNotGone(gone) is { } running)
+        {
+            string problem = $"{running} If something else listens at the node's address, stop that first. {result}";
             return await ExitCode.FailAsync(problem, ExitCode.Failure).ConfigureAwait(false);
         }
 

@@ -11,7 +11,8 @@ internal static class StatusCommand
     {
         Command command = new(
             "status",
-            "Ask every node: a table on a terminal, elsewhere one JSON object per stream and node on one line. Exit code 7 when a node does not answer.");
+            "Ask every node: a table on a terminal, elsewhere one JSON object per stream and node on one line. "
+            + "Exit code 7 when a node does not answer, and 10 when there is another problem.");
         AskedNodesOptions nodes = new(command);
         FormatOptions format = new();
         Option<bool> watch = new("--watch") { Description = "Keep the table up to date until Ctrl+C." };
@@ -39,7 +40,6 @@ internal static class StatusCommand
 
     private static async Task<int> PrintAsync(AskedNodes nodes, CancellationToken cancellationToken)
     {
-        int code = ExitCode.Ok;
         List<NodeAnswer> answers = [];
 
         // All at once, printed in the order given. Programs get the lines as the nodes sent them; a terminal would obey some characters.
@@ -49,7 +49,7 @@ internal static class StatusCommand
             try
             {
                 IReadOnlyList<string> lines = await answer.ConfigureAwait(false);
-                answers.Add(new NodeAnswer(address, MemberReport.ReadAll(lines), null));
+                answers.Add(NodeAnswer.Read(address, lines));
                 foreach (string line in lines)
                 {
                     await Console.Out.WriteLineAsync(Console.IsOutputRedirected ? line : TerminalText.Clean(line)).ConfigureAwait(false);
@@ -58,15 +58,15 @@ internal static class StatusCommand
             catch (NodeUnreachableException e)
             {
                 // The others may answer all the same.
-                NodeUnreachableException told = Console.IsErrorRedirected ? e : new NodeUnreachableException(TerminalText.Clean(e.Message), e);
-                code = await AskingSystem.TellAsync(told).ConfigureAwait(false);
-                answers.Add(new NodeAnswer(address, [], e.Message) { IsSilent = true });
+                string told = Console.IsErrorRedirected ? e.Message : TerminalText.Clean(e.Message);
+                await Console.Error.WriteLineAsync($"raftactors: {told}").ConfigureAwait(false);
+                answers.Add(NodeAnswer.Of(address, e));
             }
         }
 
         // Standard output is for programs.
-        Array.ForEach(nodes.Diagnose(answers), Console.Error.WriteLine);
-
+        (string[] diagnosis, int code) = nodes.Diagnose(answers);
+        Array.ForEach(diagnosis, Console.Error.WriteLine);
         return code;
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members;
@@ -51,6 +52,7 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
         Dictionary<uint, string> addresses = reply.Accepted ? NodeDirectory.ReadReply(reply) : [];
         MemberReport[] own =
             MemberReport.ReadAll(await Admin.Channel.ProbeAsync(Address, System, Timeout, cancellationToken).ConfigureAwait(false));
+        ConcurrentDictionary<uint, Silence> silences = [];
         MemberReport[]?[] reports = await Task.WhenAll(addresses.Select(n => AskAsync(n.Key, n.Value))).ConfigureAwait(false);
         Dictionary<uint, MemberReport[]?> answers = addresses.Keys.Zip(reports).ToDictionary();
 
@@ -60,7 +62,7 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
             answers.TryAdd(former, null);
         }
 
-        return (new Outage(answers), addresses);
+        return (new Outage(answers, silences), addresses);
 
         async Task<MemberReport[]?> AskAsync(uint id, string address)
         {
@@ -75,6 +77,7 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
             }
             catch (NodeUnreachableException e)
             {
+                silences[id] = e.Silence;
                 return e.HasAnswered ? [] : null;
             }
         }

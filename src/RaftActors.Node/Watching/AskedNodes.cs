@@ -20,18 +20,18 @@ internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Address
     /// <summary>What the commands that it recommends need to reach these nodes.</summary>
     public string Options { get; init; } = "";
 
-    /// <summary>The lines that end a status: the diagnosis, if anything is wrong.</summary>
-    public string[] Diagnose(IReadOnlyList<NodeAnswer> answers)
+    /// <summary>The end of a status: the lines of the diagnosis, if anything is wrong, and the exit code.</summary>
+    public (string[] Lines, int Code) Diagnose(IReadOnlyList<NodeAnswer> answers)
     {
-        // One stream does not show enough, and neither does a node that has not answered yet, or whose answer cannot be read.
-        if (Stream is not null || answers.Any(answer => answer is { Trouble: not null, IsSilent: false }))
+        Diagnosis? found = ClusterDiagnosis.Of(answers, Options, DateTimeOffset.UtcNow, isOfOneStream: Stream is not null);
+        int code = found switch
         {
-            return [];
-        }
-
-        Diagnosis? found = ClusterDiagnosis.Of(
-            [.. answers.Select(answer => (answer.Address, answer.IsSilent ? null : answer.Reports))], Options, DateTimeOffset.UtcNow);
-        return [.. found?.Lines() ?? []];
+            _ when answers.Any(answer => answer.Silence is not (null or Silence.Refusal)) => ExitCode.Unreachable,
+            _ when answers.Any(answer => answer.Trouble is not null) => ExitCode.Failure,
+            null => ExitCode.Ok,
+            _ => ExitCode.Problem,
+        };
+        return ([.. found?.Lines() ?? []], code);
     }
 
     /// <summary>One node's status as it sends it, a line for each stream.</summary>
@@ -46,12 +46,11 @@ internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Address
         {
             IReadOnlyList<string> lines = Select(
                 address, await Admin.Channel.ProbeAsync(address, SystemName, Timeout, cancellationToken).ConfigureAwait(false));
-            MemberReport[] reports = MemberReport.ReadAll(lines);
-            return new NodeAnswer(address, reports, reports.Length == lines.Count ? null : "sent a status that this version cannot read");
+            return NodeAnswer.Read(address, lines);
         }
         catch (NodeUnreachableException e)
         {
-            return new NodeAnswer(address, [], e.Message) { IsSilent = true };
+            return NodeAnswer.Of(address, e);
         }
     }
 

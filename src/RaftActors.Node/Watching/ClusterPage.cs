@@ -58,6 +58,7 @@ internal static class ClusterPage
         bool? answers = answer.IsSilent ? false : answer.Trouble is null ? true : null;
         return new DashboardNode(ids.TryGetValue(answer.Address, out uint id) ? id : null, answer.Address, answer.Reports, answers)
         {
+            Silence = answer.Silence ?? default,
             Trouble = answer.IsSilent || answer.Trouble is null ? answer.Trouble : $"{answer.Address} {answer.Trouble}",
         };
     }

@@ -18,8 +18,9 @@ internal static class StatusScreen
         AnsiConsole.Write(StatusTable.Make(answers, width: AnsiConsole.Profile.Width));
 
         // Not through the table, whose line breaks would be pasted with the command.
-        Array.ForEach(nodes.Diagnose(answers), Console.Out.WriteLine);
-        return CodeOf(answers);
+        (string[] diagnosis, int code) = nodes.Diagnose(answers);
+        Array.ForEach(diagnosis, Console.Out.WriteLine);
+        return code;
     }
 
     /// <summary>Shows the table until somebody ends the program. The exit code is that of the last look.</summary>
@@ -34,15 +35,15 @@ internal static class StatusScreen
             while (!asking.IsCompleted)
             {
                 (IReadOnlyList<NodeAnswer> answers, int width) = (watch.Latest, AnsiConsole.Profile.Width);
-                string[] diagnosis = nodes.Diagnose(answers);
+                string[] diagnosis = nodes.Diagnose(answers).Lines;
                 int rows = Math.Max(1, AnsiConsole.Profile.Height - OtherLines - diagnosis.Sum(line => 1 + (line.Length / width)));
                 screen.UpdateTarget(new Rows([StatusTable.Make(answers, rows, width), .. diagnosis.Select(line => new Text(line))]));
                 await Task.WhenAny(asking, Task.Delay(Pause, CancellationToken.None)).ConfigureAwait(false);
             }
         }).ConfigureAwait(false);
         await asking.ConfigureAwait(false);
-        return CodeOf(watch.Latest);
-    }
 
-    private static int CodeOf(IEnumerable<NodeAnswer> answers) => answers.Any(a => a.IsSilent) ? ExitCode.Unreachable : ExitCode.Ok;
+        // A node that was not given the time for its first answer has done nothing wrong.
+        return nodes.Diagnose([.. watch.Latest.Where(answer => answer.IsSilent || answer.Reports.Count > 0)]).Code;
+    }
 }

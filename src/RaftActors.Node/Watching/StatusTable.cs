@@ -118,20 +118,21 @@ internal static class StatusTable
             .ThenBy(s => s.Key);
         foreach (IGrouping<uint, (string Address, MemberReport Report)> stream in streams)
         {
-            // By history: a member that a forced recovery left behind may have committed more.
-            Dictionary<uint, long> committed = stream.GroupBy(m => m.Report.Generation)
-                .ToDictionary(g => g.Key, g => g.Max(m => m.Report.Commit));
             foreach ((string address, MemberReport member) in stream.OrderBy(m => m.Report.NodeId))
             {
-                yield return RowOf(address, member, committed[member.Generation] - member.Applied);
+                // By history: a member that a forced recovery or a restore has left behind may have committed more.
+                long committed = stream.Select(m => m.Report).Where(member.SharesHistoryWith).Max(report => report.Commit);
+                yield return RowOf(address, member, EntryCounter.Between(member.Applied, committed));
             }
         }
     }
 
     private static Text[] RowOf(NodeAnswer silent) =>
-        [Cell("?"), Cell("?"), Cell(silent.Address), Cell("?"), Cell("?"), Cell("?"), Cell("?"), Cell(silent.Trouble!, Bad), Cell("")];
+    [
+        Cell("?"), Cell("?"), Cell(silent.Address), Cell("?"), Cell("?"), Cell("?"), Cell("?"), ReasonCell(silent.Trouble!, Bad), Cell(""),
+    ];
 
-    private static Text[] RowOf(string address, MemberReport member, long lag) =>
+    private static Text[] RowOf(string address, MemberReport member, long? lag) =>
     [
         Cell(member.Name),
         Cell(Number(member.NodeId)),
@@ -139,8 +140,8 @@ internal static class StatusTable
         Cell(member.Role, member.IsLeader ? Strong : Style.Plain),
         Cell(Number(member.Term)),
         Cell(Number(member.Commit)),
-        Cell(Number(lag), lag > 0 ? Middling : Style.Plain),
-        Cell(HealthOf(member), IsBad(member) ? Bad : IsWell(member) ? Good : Middling),
+        Cell(lag is { } known ? Number(known) : "?", lag == 0 ? Style.Plain : Middling),
+        ReasonCell(HealthOf(member), IsBad(member) ? Bad : IsWell(member) ? Good : Middling),
         Cell(member.IsLeader && member.LeaderSince is { } since ? TimeOf(since) : ""),
     ];
 
@@ -163,4 +164,6 @@ internal static class StatusTable
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     private static Text Cell(string text, Style? style = null) => new(TerminalText.Short(text), style);
+
+    private static Text ReasonCell(string text, Style style) => new(TerminalText.Reason(text), style);
 }

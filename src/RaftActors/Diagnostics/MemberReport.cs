@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -98,6 +99,14 @@ internal sealed record MemberReport
 
     public long ManagedMemoryBytes { get; init; }
 
+    /// <summary>The codes of its <see cref="Advice.Faults"/>; absent if it has none, and up to 0.7.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? Faults { get; init; }
+
+    /// <inheritdoc cref="StreamStatus.StoppedAt"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? StoppedAt { get; init; }
+
     /// <summary>Those of the members. Like the keys below, it is only in the report of a declared stream, and since 0.7.0.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Dictionary<uint, string>? Addresses { get; init; }
@@ -121,6 +130,10 @@ internal sealed record MemberReport
     /// <summary>The migrations of EF Core that the node would hold back, because a restore has undone them.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string[]? UndoneMigrations { get; init; }
+
+    /// <summary>The undone migration that the node's build would repeat, and now holds back: its name, or "to version N".</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? HeldMigration { get; init; }
 
     /// <inheritdoc cref="Resources.NodeResources.RewoundFrom"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -165,6 +178,8 @@ internal sealed record MemberReport
         Health = WordFor(s.Health),
         HealthReason = s.HealthReason,
         Failure = s.FailureReason,
+        Faults = MemberFaults.Write(s.Faults, s.Health),
+        StoppedAt = s.StoppedAt?.Value,
         Ready = s.IsReady,
         LeaseValid = s.IsLeaderLeaseValid,
         ReadOnly = s.IsReadOnly,

@@ -47,9 +47,9 @@ internal sealed class StatusGauges
         Add("finalization.blocked", "{member}", "1 for each node that keeps this member's build from being finalized.", Blocking);
         Add("commit.index", "{entry}", "The highest index known to be committed.", s => new Reading(s.CommitIndex.Value));
         Add("commit.lag", "{entry}", "Entries in this member's log that are not known to be committed.", s =>
-            new Reading(Math.Max(0, s.LastEntry.Index - s.CommitIndex)));
+            new Reading(s.Entries.Count(s.CommitIndex, s.LastEntry.Index)));
         Add("apply.lag", "{entry}", "Committed entries that are not applied here yet.", s =>
-            ProblemUnlessZero(Math.Max(0, s.CommitIndex - s.AppliedIndex)));
+            ProblemUnlessZero(s.Entries.Count(s.AppliedIndex, s.CommitIndex)));
         Add("peer.lag", "{entry}", "Entries of the leader's log that a peer does not have on its disk; only the leader knows.", PeerLags);
         Add("peer.up", "{member}", "1 while a peer answers and is replicated to; only the leader knows.", PeersUp);
         Add("active_requests", "{request}", "Requests of clients that are not answered yet.", s => new Reading(s.Queues.OpenRequests));
@@ -75,7 +75,7 @@ internal sealed class StatusGauges
 
     private static IEnumerable<Reading> PeerLags(WatchedMember member) =>
         from peer in member.Status.Peers
-        let lag = Math.Max(0, member.Status.LastEntry.Index - peer.Match)
+        let lag = member.Status.Entries.Count(peer.Match, member.Status.LastEntry.Index)
         select Reading.Of(lag, lag > NotablePeerLag, TagOf(peer.Node));
 
     private static IEnumerable<Reading> PeersUp(WatchedMember member) =>

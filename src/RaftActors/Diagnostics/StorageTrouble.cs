@@ -41,10 +41,12 @@ internal static class StorageTrouble
         && (IsFull(cause) || Any(cause, static e => Shortages.IsAny(e) || (e is DbException db && IsDatabaseShortage(db))));
 
     /// <summary>Whether stored data is damaged.</summary>
-    public static bool IsDamage(Exception? cause) => Any(cause, static e =>
-        e is JournalCorruptException or DbException { SqlState: PostgreSqlDataCorrupted }
-        || e.HResult == JournalErrors.Damaged
-        || PrimaryCodeOf(e) is SqliteCorrupt or SqliteNotADatabase);
+    public static bool IsDamage(Exception? cause) => IsDamagedLog(cause) || Any(cause, static e =>
+        e is DbException { SqlState: PostgreSqlDataCorrupted } || PrimaryCodeOf(e) is SqliteCorrupt or SqliteNotADatabase);
+
+    /// <summary>Whether the damage is known to be in the log. That of a database may also be in a state, which can be rebuilt.</summary>
+    public static bool IsDamagedLog(Exception? cause) =>
+        Any(cause, static e => e is JournalCorruptException || e.HResult == JournalErrors.Damaged);
 
     /// <summary>Whether a disk or a database has failed, or has not answered.</summary>
     public static bool IsFailedAccess(Exception? cause) =>

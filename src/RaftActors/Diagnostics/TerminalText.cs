@@ -9,6 +9,7 @@ namespace RaftActors.Internal.Diagnostics;
 internal static class TerminalText
 {
     private const int Longest = 400;
+    private const int LongestReason = 2000;
 
     /// <summary>Replaces each such character, including line breaks, with U+FFFD.</summary>
     public static string Clean(string text)
@@ -24,6 +25,13 @@ internal static class TerminalText
 
     /// <summary>Like <see cref="Clean"/>, and truncates a long text.</summary>
     public static string Short(string text) => Clean(text.Length <= Longest ? text : string.Concat(text.AsSpan(0, Longest), "…"));
+
+    /// <summary>
+    /// Like <see cref="Clean"/>, for the reason of a health. Only a huge one is shortened, such as the message of an application's
+    /// exception, and in its middle, because a reason ends with its remedy.
+    /// </summary>
+    public static string Reason(string text) => Clean(
+        text.Length <= LongestReason ? text : string.Concat(text.AsSpan(0, Longest), "…", text.AsSpan(text.Length - Longest)));
 
     /// <summary>Writes such characters and backslashes as JSON escapes, so that stored text is shown without loss.</summary>
     public static string Escape(string text)

@@ -14,6 +14,9 @@ public sealed class LostDisksSpec
 {
     private const string Advice = "holds backups.* raftactors restore --from .* To start empty instead, move";
 
+    // A member that has met the stream cannot tell whether the others are healthy, so it leaves the remedy to the status.
+    private const string Hint = "Follow 'raftactors status'.*backups";
+
     [Theory]
     [InlineData(3, true, true)]
     [InlineData(3, false, false)]
@@ -235,9 +238,12 @@ public sealed class LostDisksSpec
         {
             HealthReportEntry health = await bank.HealthAsync(node);
             Assert.Equal(HealthStatus.Unhealthy, health.Status);
-            Assert.Matches(Advice, health.Description);
-            Assert.Matches($"node {node} does not serve.*{Advice}", string.Join('\n', bank.Hosts.Log));
+            Assert.Matches(Hint, health.Description);
+            Assert.Matches($"node {node} does not serve.*{Hint}", string.Join('\n', bank.Hosts.Log));
         }
+
+        string nodes = string.Join(',', bank.Hosts.Founders.Select(bank.Hosts.Address));
+        Expect(await bank.Hosts.RunToolAsync("status", "--nodes", nodes), 10, "Next: +Raft__RestoreUntil=");
     }
 
     /// <inheritdoc cref="RestartAsync"/>

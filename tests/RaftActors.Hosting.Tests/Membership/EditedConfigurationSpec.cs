@@ -97,8 +97,8 @@ public sealed class EditedConfigurationSpec(ITestOutputHelper output) : IDisposa
 
             await MoreWritesAsync(Three);
             int leader = 0;
-            string status = $"status --nodes {_nodes.AddressOf(1)} --system counter --timeout 60";
-            await Poll.UntilAsync(async () => (leader = (int)JsonNode.Parse(await MustRunAsync(status))!["leader"]!) != 0);
+            string[] status = ["status", "--nodes", _nodes.AddressOf(1), "--system", "counter", "--timeout", "60"];
+            await Poll.UntilAsync(async () => (leader = (int)JsonNode.Parse((await Tool.RunAsync(status)).Output)!["leader"]!) != 0);
             await _nodes.KillAsync(leader);
             survivors = [.. Three.Where(node => node != leader)];
             await MoreWritesAsync(survivors);

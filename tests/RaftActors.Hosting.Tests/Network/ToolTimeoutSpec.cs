@@ -35,7 +35,7 @@ public sealed class ToolTimeoutSpec
     }
 
     [Theory]
-    [InlineData(0, "status --nodes NODE")]
+    [InlineData(10, "status --nodes NODE")] // After the freeze, the node takes its disk for slow.
     [InlineData(0, "snapshot --node NODE --stream counter")]
     [InlineData(0, "members quorum --node NODE --all-streams")]
     [InlineData(0, "backup --node NODE --stream counter --out FILE")]

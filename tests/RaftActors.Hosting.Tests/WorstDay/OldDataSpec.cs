@@ -2,7 +2,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Win32.SafeHandles;
 using RaftActors.Hosting.Tests.Backup;
 using RaftActors.Hosting.Tests.Catalog;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Journal;
@@ -46,10 +45,10 @@ public sealed class OldDataSpec
 
         async Task<Diagnosis?> DiagnoseAsync() => ClusterDiagnosis.Of(await Task.WhenAll(hosts.Founders.Select(AskAsync)), "", now);
 
-        async Task<(string, IReadOnlyList<MemberReport>?)> AskAsync(int node)
+        async Task<NodeAnswer> AskAsync(int node)
         {
             RaftStreams streams = RaftStreams.Get(hosts.System(node));
-            return (hosts.Address(node), [.. (await streams.GetStatusAsync()).Select(status => NodeReports.Of(status, streams))]);
+            return new(hosts.Address(node), [.. (await streams.GetStatusAsync()).Select(status => NodeReports.Of(status, streams))]);
         }
     }
 

@@ -34,7 +34,7 @@ public sealed class OldDisksSpec
 
         (int Code, string Output) status =
             await bank.Hosts.RunToolAsync("status", "--nodes", string.Join(',', bank.Hosts.Founders.Select(bank.Hosts.Address)));
-        Expect(status, 0, "Problem: .*disk that has been replaced", "The backups are newer");
+        Expect(status, 10, "Problem: .*disk that has been replaced", "The backups are newer");
         Assert.DoesNotMatch("members remove|[Ee]mpty its|on an empty one", status.Output);
 
         await bank.Hosts.StopAllAsync();

@@ -147,7 +147,7 @@ public sealed class OldImageSpec
 
         await RestartAsync(bank);
         await Assert.ThrowsAnyAsync<RaftActorsException>(bank.BalanceAsync);
-        Expect(await StatusAsync(bank), 0, "the data of nodes 1 and 2 is from before a restore");
+        Expect(await StatusAsync(bank), 10, "the data of nodes 1 and 2 is from before a restore");
 
         await bank.Hosts.StopAllAsync();
         Array.ForEach([1, 2], node => bank.Hosts.Mount(node, restored[node]));

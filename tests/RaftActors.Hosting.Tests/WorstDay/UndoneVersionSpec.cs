@@ -38,7 +38,7 @@ public sealed class UndoneVersionSpec
 
         Assert.Equal(5, await Stream().QueryAsync(new Balance()));
         string nodes = string.Join(',', hosts.Founders.Select(hosts.Address));
-        Expect(await hosts.RunToolAsync("status", "--nodes", nodes), 0, "would repeat the migration to version 2", "raftactors finalize");
+        Expect(await hosts.RunToolAsync("status", "--nodes", nodes), 10, "would repeat the migration to version 2", "raftactors finalize");
         Expect(await hosts.RunToolAsync("finalize", "--node", hosts.Address(2)), 0);
         Assert.Equal(0, await Stream().QueryAsync(new Balance()));
         version = 3;

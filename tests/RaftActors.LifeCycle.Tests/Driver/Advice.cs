@@ -31,7 +31,9 @@ internal sealed partial class Advice(Cluster cluster)
             }
 
             string nodes = string.Join(',', cluster.Nodes.Union(gone).Select(node => node.Address));
-            string output = (await _tool.RunAsync(["status", "--json", "--nodes", nodes])).Output;
+            (int code, string output, _) = await _tool.RunAsync(["status", "--json", "--nodes", nodes]);
+            bool hidesProblem = code == 0 && output.Contains("Problem:  ", StringComparison.Ordinal);
+            ViolationException.ThrowUnless(!hidesProblem, "wrong advice", () => $"exit code 0 with a problem: {output}");
             string command = NextCommand().Match(output).Groups[1].Value;
             IEnumerable<uint> givenUp = Ids().Matches(command).Select(id => uint.Parse(id.Groups[1].Value, CultureInfo.InvariantCulture));
             if (Regex.IsMatch(command, $"^({pattern})", RegexOptions.None, Timeout.InfiniteTimeSpan)

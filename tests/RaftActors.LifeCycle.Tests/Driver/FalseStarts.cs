@@ -137,8 +137,7 @@ internal sealed class FalseStarts(Cluster cluster, NodeChanges nodes, Clients cl
         await node.StartAsync();
         await EventLoop.DelayAsync(8);
         StreamStatus orders = await OrdersOnAsync(node);
-        string[] findings = [MemberFaults.UntilCaughtUp, MemberFaults.BehindBackups];
-        bool knows = findings.Any(finding => orders.HealthReason?.Contains(finding, StringComparison.Ordinal) == true);
+        bool knows = (orders.Faults & (Faults.AwaitsEntries | Faults.BehindBackups)) != Faults.None;
         ThrowUnless(knows && !orders.IsReady, "an old image is not noticed", () => $"{node} is {orders.Health}: {orders.HealthReason}");
         await node.StopAsync(kill: false);
         (node.Disk, node.IsOnOldImage) = (current, false);

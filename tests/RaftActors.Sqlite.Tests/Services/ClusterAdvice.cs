@@ -9,11 +9,11 @@ internal static class ClusterAdvice
     /// <summary>The problem that <c>raftactors status</c> would end with; null for none.</summary>
     public static async Task<Diagnosis?> DiagnoseAsync(this HostCluster cluster)
     {
-        List<(string, IReadOnlyList<MemberReport>?)> answers = [];
+        List<NodeAnswer> answers = [];
         foreach (int node in cluster.Founders)
         {
             IEnumerable<StreamStatus> members = await RaftStreams.Get(cluster.System(node)).GetStatusAsync();
-            answers.Add((cluster.Address(node), [.. members.Select(MemberReport.Of)]));
+            answers.Add(new(cluster.Address(node), [.. members.Select(MemberReport.Of)]));
         }
 
         return ClusterDiagnosis.Of(answers, "", default);

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Diagnostics.Advice;
+
 namespace RaftActors;
 
 /// <summary>A node did not answer an administrative request, or refused it.</summary>
@@ -15,4 +17,7 @@ public sealed class NodeUnreachableException : RaftActorsException
     /// True if the node answered but refused: it does not know the stream or the request, or accepts no administrative requests.
     /// </summary>
     public bool HasAnswered { get; init; }
+
+    /// <summary>Why there is no answer, as far as that is known.</summary>
+    internal Silence Silence { get => HasAnswered ? Silence.Refusal : field; init; }
 }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using RaftActors.Features.Tables;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors;
 
@@ -138,6 +140,15 @@ public sealed record StreamStatus
 
     /// <summary>The last entry that the backup folder can restore, whichever node has saved it; 0 if that is not known.</summary>
     internal long BackedUpIndex { get; init; }
+
+    /// <summary>What <see cref="HealthReason"/> or <see cref="FailureReason"/> says, as codes for the diagnosis.</summary>
+    internal Faults Faults { get; init; }
+
+    /// <summary>The entry at which the state machine has stopped or hangs, and which may be skipped; null if there is none.</summary>
+    internal LogIndex? StoppedAt { get; init; }
+
+    /// <summary>Counts the entries between two indexes of this member's log.</summary>
+    internal EntryCounter Entries { get; init; } = EntryCounter.WithoutLog;
 
     /// <summary>A restart of the process would cure what <see cref="HealthReason"/> says.</summary>
     internal bool NeedsRestart { get; init; }

@@ -1,23 +1,30 @@
+using RaftActors.Internal.Diagnostics.Advice;
+
 namespace RaftActors.Internal.Client.Published;
 
 /// <summary>What keeps an empty member from founding its stream: a node has signs that the stream has had data before.</summary>
 /// <param name="By">That node, which may be this one.</param>
 /// <param name="Reason">The finding and its remedies, for the operator.</param>
-internal sealed record FoundingVeto(NodeId By, string Reason)
+/// <param name="Fault">The finding as a code, if the diagnosis has advice for it.</param>
+internal sealed record FoundingVeto(NodeId By, string Reason, Faults Fault = Faults.None)
 {
-    public static FoundingVeto OfBackups(NodeId self, string folder) =>
-        new(self, $"this node has no data, but {folder} holds backups, so no empty stream is founded. {Remedies(folder)}");
+    public static FoundingVeto OfBackups(NodeId self, string folder) => new(
+        self,
+        $"this node has no data, but {folder} holds backups, so no empty stream is founded. {Remedies(folder)}",
+        Faults.AwaitsRestore);
 
     public static FoundingVeto OfRecord(NodeId self, string place, string record) => new(
         self,
         $"this node has had data in {place}, and has none now, so no empty stream is founded. Check its volume and its data path, and "
         + "follow 'raftactors status', which knows whether another node still has the data. If none has, restore a backup, with a new time "
-        + $"in Raft:RestoreUntil. To start empty instead, delete {record}");
+        + $"in Raft:RestoreUntil. To start empty instead, delete {record}",
+        Faults.HadData);
 
     public static FoundingVeto OfSnapshots(NodeId self, string folder) => new(
         self,
         $"this node has had data in this stream, as {folder} shows, and has no log of it, so no empty stream is founded. Check the volume "
-        + "and the path of its log, and follow 'raftactors status'. To start empty instead, move that folder away");
+        + "and the path of its log, and follow 'raftactors status'. To start empty instead, move that folder away",
+        Faults.HadData);
 
     public static FoundingVeto OfRehearsal(NodeId self) => new(
         self,
@@ -50,7 +57,7 @@ internal sealed record FoundingVeto(NodeId By, string Reason)
         $"node {peer} has signs of earlier data, such as backups, so no empty stream is founded. Its health and its log name them. Follow "
         + "'raftactors status', which knows whether a node still has the data. If none has, restore a backup with Raft:RestoreUntil");
 
-    public static string Remedies(string folder) =>
+    private static string Remedies(string folder) =>
         "Follow 'raftactors status', which knows whether another node still has the data. If none has, set Raft:RestoreUntil on all nodes, "
         + $"or stop them, move their data aside, and run for each: raftactors restore --from {folder} --config FILE --node-id N. "
         + "To start empty instead, move the content of every node's data folder and backup folder elsewhere";

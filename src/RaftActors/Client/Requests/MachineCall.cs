@@ -30,6 +30,9 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
     /// </summary>
     public bool IsHung => Duration >= HungAfter;
 
+    /// <summary>The entry whose command hangs, and may have to be skipped; null for any other call.</summary>
+    public LogIndex? HungEntry => this is { Kind: MachineCallKind.Command, LongWork: null, IsHung: true, Entry.Value: > 0 } ? Entry : null;
+
     /// <summary>The type of the command or query in parentheses, to append to a message; empty if it is not known.</summary>
     private string TypeName => Type is null ? string.Empty : $" ({TypeNames.Display(Type)})";
 

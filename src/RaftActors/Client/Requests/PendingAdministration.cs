@@ -1,3 +1,5 @@
+using RaftActors.Internal.Diagnostics.Advice;
+
 namespace RaftActors.Internal.Client.Requests;
 
 /// <summary>Asks for the status of a stream. Always answered with one: a tool that watches must not need to catch.</summary>
@@ -27,6 +29,8 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
         Health = health,
         HealthReason = link.CurrentCall is { IsHung: true } call ? call.ToString() : link.Status.ImportProgress,
         FailureReason = failure,
+        Faults = health == StreamHealth.Failed ? link.Gate.Fault : Faults.None,
+        StoppedAt = link.CurrentCall?.HungEntry,
 
         // A request that was made during the start may reach the stream's actor just after it.
         HoldsNode = health is StreamHealth.Starting or StreamHealth.Healthy && link.Status.HoldsNode,

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using Akka.Actor;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Internal.Client.Requests;
 
@@ -36,6 +37,9 @@ internal sealed class RequestGate(StreamContext context)
     /// kept.
     /// </summary>
     private string? _whyFinished;
+
+    /// <summary>Backs <see cref="Fault"/>. It is cleared when a <c>NodeActor</c> opens the gate again.</summary>
+    private volatile Faults _fault;
 
     /// <summary>The number of counted requests that have no answer yet, which <c>max-open-requests</c> limits.</summary>
     private int _openRequests;
@@ -80,6 +84,9 @@ internal sealed class RequestGate(StreamContext context)
     /// <summary>True if the member has failed for lack of a resource, such as disk space, and will retry by itself.</summary>
     public bool AwaitsResources => _awaitsResources;
 
+    /// <summary>What the latest failure of the node or its state machine says about the member's disk.</summary>
+    public Faults Fault => _fault;
+
     /// <summary>True if a <c>NodeActor</c> of this member has become ready to take requests, now or earlier.</summary>
     public bool HasRun => _nodeRun is not null;
 
@@ -112,13 +119,18 @@ internal sealed class RequestGate(StreamContext context)
     {
         _nodeRun = new NodeRun(node, channels);
         _awaitsResources = false;
+        _fault = Faults.None;
     }
 
     /// <summary>
     /// Records whether a failure of the node or its state machine is a shortage that the member will retry. Called before any request is
     /// refused for that failure, so that the refusal can say whether a retry may help.
     /// </summary>
-    public void OnFailure(Exception? cause) => _awaitsResources = cause is not OutOfMemoryException && StorageTrouble.IsShortage(cause);
+    public void OnFailure(Exception? cause)
+    {
+        _awaitsResources = cause is not OutOfMemoryException && StorageTrouble.IsShortage(cause);
+        _fault = MemberFaults.Of(cause);
+    }
 
     /// <summary>
     /// Records that this <c>NodeActor</c> accepts no more requests, and why. It calls this before its mailbox is emptied, so every request

@@ -12,6 +12,7 @@ internal sealed class ClusterDiagnosis
     /// <summary>The first that finds something is reported. Those that may give up data come after those that rule this out.</summary>
     private static readonly Func<ClusterDiagnosis, Diagnosis?>[] Rules =
     [
+        static cluster => cluster.UnexplainedFailure(),
         static cluster => cluster.TwoHistories(),
         static cluster => cluster.OldDisks(),
         static cluster => cluster.DifferentFiles(),
@@ -42,16 +43,21 @@ internal sealed class ClusterDiagnosis
     private string Through => $"--node {_facts.AddressOf(_facts.BestInformed.NodeId)}";
 
     /// <summary>Null if nothing is wrong, or no node reports a stream.</summary>
-    /// <param name="answers">The reports from each address that was asked; null if it did not answer.</param>
+    /// <param name="answers">One for each address that was asked.</param>
     /// <param name="options">What every command needs to reach the nodes, such as <c> --config FILE</c>.</param>
     /// <param name="now">The date.</param>
-    public static Diagnosis? Of(
-        IReadOnlyList<(string Address, IReadOnlyList<MemberReport>? Reports)> answers, string options, DateTimeOffset now)
+    /// <param name="isOfOneStream">The answers have only one of the nodes' streams.</param>
+    public static Diagnosis? Of(IReadOnlyList<NodeAnswer> answers, string options, DateTimeOffset now, bool isOfOneStream = false)
     {
         ClusterDiagnosis cluster = new(new ClusterFacts(answers), options, now);
-        return cluster._facts.All is [] ? null
-            : cluster._facts.Unasked is [_, ..] ? cluster.NotAllAsked()
-            : Rules.Select(rule => rule(cluster)).FirstOrDefault(static found => found is not null);
+        if (cluster._facts.All is [])
+        {
+            return null;
+        }
+
+        // One stream does not show enough for advice, and neither does an answer that is still awaited, or cannot be read.
+        bool isPartial = isOfOneStream || answers.Any(static answer => answer is { Trouble: not null, IsSilent: false });
+        return isPartial ? cluster.WithoutAdvice(isOfOneStream) : cluster.RunningButSilent() ?? cluster.Advise();
     }
 
     private static bool IsWell(MemberReport member) => member is { IsReady: true, StartWait: null }
@@ -61,7 +67,10 @@ internal sealed class ClusterDiagnosis
 
     private static string Ids(IEnumerable<uint> nodes) => string.Join(' ', nodes.Select(static id => $"--id {id}"));
 
-    private static string ReasonOf(MemberReport member) => TerminalText.Short(member.HealthReason ?? member.Failure ?? member.Health);
+    private static string ReasonOf(MemberReport member) => TerminalText.Reason(member.HealthReason ?? member.Failure ?? member.Health);
+
+    private static string DescribeHealth(MemberReport member) =>
+        Sentence($"on node {member.NodeId}, stream {member.Name} is {member.Health}: {ReasonOf(member)}");
 
     /// <summary>A name that a shell would change is given as the ID.</summary>
     private static string StreamOption(MemberReport stream) =>
@@ -72,35 +81,67 @@ internal sealed class ClusterDiagnosis
     /// <summary>Why these nodes do not take part.</summary>
     private string Describe(IEnumerable<uint> nodes) => Sentence(string.Join(
         ", and ",
-        nodes.GroupBy(id => Outage.BadDisks.GetValueOrDefault(id, "does not answer"))
+        nodes.GroupBy(Outage.WhyDown)
             .Select(same => same.Count() == 1 ? $"node {same.First()} {same.Key}" : $"each of {Outage.Nodes([.. same])} {same.Key}")));
+
+    /// <summary>What is wrong, as far as that can be said without knowing all nodes and streams.</summary>
+    private string? EvidentProblem() => TwoHistories()?.Problem
+        ?? (Outage.BadDisks.Count > 0 ? Describe(Outage.BadDisks.Keys.Order()) : AnyOther()?.Problem);
+
+    private Diagnosis? Advise() =>
+        _facts.Unasked is [] ? Rules.Select(rule => rule(this)).FirstOrDefault(static found => found is not null) : NotAllAsked();
+
+    private string StatusOfAll() =>
+        Run($"status --nodes {string.Join(',', _facts.Addresses.Union(_facts.Unasked.Select(_facts.AddressOf)))}");
+
+    private Diagnosis? WithoutAdvice(bool isOfOneStream) =>
+        EvidentProblem() is { } problem ? new(problem) { Command = isOfOneStream ? StatusOfAll() : null } : null;
+
+    /// <summary>
+    /// A node that runs may serve clients although it gives us no answer, and those that do answer may be the minority that is cut off.
+    /// The operator may know a member by another address, so every address counts.
+    /// </summary>
+    private Diagnosis? RunningButSilent()
+    {
+        if (_facts.Unanswered.Select(static answer => answer.Silence!.Value).Where(Silences.IsRunning).ToArray() is not [var cause, ..])
+        {
+            return null;
+        }
+
+        string[] addresses = [.. _facts.Unanswered.Where(answer => answer.Silence == cause).Select(static answer => answer.Address)];
+        string subject = addresses is [var only] ? $"The node at {only}" : $"Each of the nodes at {string.Join(", ", addresses)}";
+        return new($"{subject} {cause.Describe()}. It may be healthy, so keep its data and its membership.") { First = cause.Remedy() };
+    }
 
     /// <summary>Nothing may be advised then, because the other nodes could be fine, or worse off.</summary>
     private Diagnosis? NotAllAsked()
     {
-        string? problem = AnyOther()?.Problem
+        string? problem = EvidentProblem()
             ?? (_facts.All.SelectMany(static r => r.Peers).Any(static peer => !peer.Reachable) ? "A member cannot be reached." : null);
-        return problem is null ? null : new($"{problem} A diagnosis needs {Outage.Nodes(_facts.Unasked)} too.")
-        {
-            Command = Run($"status --nodes {string.Join(',', _facts.Addresses.Union(_facts.Unasked.Select(_facts.AddressOf)))}"),
-        };
+        return problem is null ? null : new($"{problem} A diagnosis needs {Outage.Nodes(_facts.Unasked)} too.") { Command = StatusOfAll() };
     }
+
+    /// <summary>Nothing may be advised then, because the rules would count on that member's disk, which may be bad.</summary>
+    private Diagnosis? UnexplainedFailure() => Array.Find(_facts.All, MemberFaults.IsUnexplained) is { } member
+        ? new(TwoHistories()?.Problem ?? DescribeHealth(member))
+        {
+            First = $"Node {member.NodeId} runs another release, whose fault this one cannot judge. Keep the data of all nodes, and run "
+                + "the 'raftactors status' of that node's release.",
+        }
+        : null;
 
     private Diagnosis? TwoHistories()
     {
-        MemberReport[][]? sides = _facts.Streams.Where(static members => !members[0].IsTenant)
-            .Select(static members => members.Where(static m => m.HasIdentity).GroupBy(static m => m.Identity, (_, side) => side.ToArray()))
-            .FirstOrDefault(static sides => sides.Count() > 1)?.ToArray();
-        if (sides is null)
+        if (_facts.Histories is not [_, ..] sides)
         {
             return null;
         }
 
         string problem = $"Stream {sides[0][0].Name} has separate histories, which cannot be merged: on "
             + $"{string.Join(", and on ", sides.Select(static side => Outage.Nodes([.. side.Select(static m => m.NodeId)])))}.";
-        uint[] replaced = [.. sides.SelectMany(static side => side).Where(MemberFaults.AwaitsEntries).Select(static m => m.NodeId)];
-        if (sides.Count(static side => !side.All(MemberFaults.AwaitsEntries)) == 1)
+        if (_facts.CurrentHistory is { } current)
         {
+            uint[] replaced = [.. sides.Where(side => side != current).SelectMany(static side => side).Select(static m => m.NodeId)];
             return new(problem)
             {
                 First = $"The backups show that the data of {Outage.Nodes(replaced)} is from before a restore. Give each its current disk. "
@@ -120,14 +161,15 @@ internal sealed class ClusterDiagnosis
     }
 
     /// <summary>The member's own reason names the nodes and the remedy, so it is shown in full.</summary>
-    private Diagnosis? DifferentFiles() => _facts.Declared.FirstOrDefault(MemberFaults.HasOtherFile) is { HealthReason: { } reason } member
-        ? new(Sentence($"stream {member.Name}: {reason}"))
-        : null;
+    private Diagnosis? DifferentFiles() =>
+        _facts.Declared.FirstOrDefault(static r => r.Has(Faults.OtherImportFile)) is { HealthReason: { } reason } member
+            ? new(Sentence($"stream {member.Name}: {reason}"))
+            : null;
 
     private Diagnosis? NoGoodDisk()
     {
         bool hasGoodData = _facts.All.Any(report => report.LastIndex > 0 && !Outage.BadDisks.ContainsKey(report.NodeId));
-        if (hasGoodData || (Outage.BadDisks.Count == 0 && !_facts.Declared.Any(MemberFaults.AwaitsRestore)))
+        if (hasGoodData || (Outage.BadDisks.Count == 0 && !_facts.Declared.Any(static report => report.Has(Faults.AwaitsRestore))))
         {
             return null;
         }
@@ -139,7 +181,7 @@ internal sealed class ClusterDiagnosis
             return new(problem) { First = $"Start {Outage.Nodes(silent)}: there may be the only current data, or none." };
         }
 
-        return _facts.Declared.Any(static report => report.BackupAgeSeconds is not null || MemberFaults.AwaitsRestore(report))
+        return _facts.Declared.Any(static report => report.BackupAgeSeconds is not null || report.Has(Faults.AwaitsRestore))
             ? Restore(problem, "Check that each node has its right volume.")
             : new(problem)
             {
@@ -152,7 +194,7 @@ internal sealed class ClusterDiagnosis
     /// <summary>All nodes are empty and have no backups, and only their hosts or their snapshots show that they had data.</summary>
     private Diagnosis? NoDataLeft()
     {
-        uint[] emptied = [.. _facts.Declared.Where(MemberFaults.HasHadData).Select(static report => report.NodeId).Distinct().Order()];
+        uint[] emptied = [.. _facts.Declared.Where(static r => r.Has(Faults.HadData)).Select(static r => r.NodeId).Distinct().Order()];
         if (emptied is [] || _facts.All.Any(static report => report.LastIndex > 0))
         {
             return null;
@@ -192,12 +234,19 @@ internal sealed class ClusterDiagnosis
         {
             // If a lost quorum explains it, and no disk is known to be old, a forced recovery may be the better remedy.
             bool hasQuorum = !Outage.WithoutQuorum.Any(stream => stream.StreamId == members[0].StreamId);
-            bool isSuspect = members.Any(MemberFaults.AwaitsEntries) || (hasQuorum && members.Any(MemberFaults.IsBehindBackups));
+            bool isSuspect = members.Any(m => m.Has(Faults.AwaitsEntries) || (hasQuorum && m.Has(Faults.BehindBackups)));
+
+            // If a member's node serves without this stream, the stream has been deleted or moved since the old copy was made.
+            bool isObsolete = ClusterFacts.ViewOf(members).Membership.All.Except(members.Select(static m => m.NodeId)).Any(Serves);
 
             // Each node may have a folder of its own, and so not know what the others have saved.
             long saved = members.Max(static member => member.BackedUpIndex);
-            return isSuspect && members.All(m => m.Leader == 0 && (MemberFaults.IsBehindBackups(m) || m.LastIndex < saved));
+            return isSuspect && !isObsolete
+                && members.All(m => m.Leader == 0 && (m.Has(Faults.AwaitsEntries | Faults.BehindBackups) || m.LastIndex < saved));
         }
+
+        bool Serves(uint node) => _facts.Declared.Where(report => report.NodeId == node).ToArray() is [_, ..] streams
+            && streams.All(static report => report is { IsReady: true, AbsentStreams: null });
     }
 
     private Diagnosis Restore(string problem, string first) => new(problem)
@@ -230,7 +279,10 @@ internal sealed class ClusterDiagnosis
             };
         }
 
-        string first = $"If the current data of {Outage.Nodes(gone)} still exists, start with it: then nothing is lost.";
+        // Only a refused connection shows that a node does not run.
+        bool mayBeCutOff = _facts.Unanswered.Any(static answer => answer.Silence != Silence.NotListening);
+        string first = (mayBeCutOff ? "Check the network: a node that cannot be reached from here may still serve. " : "")
+            + $"If the current data of {Outage.Nodes(gone)} still exists, start with it: then nothing is lost.";
         uint survivor = recoverable.MinBy(static stream => stream.IsTenant)!.NodeId;
         string recover = Run($"nodes recover --node {_facts.AddressOf(survivor)} {Ids(gone)}");
         MemberReport[] saved = Array.FindAll(recoverable, static stream => stream.BackedUpIndex > 0);
@@ -254,20 +306,28 @@ internal sealed class ClusterDiagnosis
             return null;
         }
 
-        if (_facts.Declared.Any(report => report.NodeId == node && MemberFaults.AwaitsHealing(report)) && _facts.IsMember(node)
+        if (_facts.Declared.Any(report => report.NodeId == node && report.Has(Faults.AwaitsHealing)) && _facts.IsMember(node)
             && _facts.Silent is [])
         {
             return new(Describe(all)) { First = "Wait: the leaders heal an empty disk while the other voters are healthy." };
         }
 
-        if (_facts.Declared.Any(report => report.NodeId == node && MemberFaults.AwaitsEntries(report)) && _facts.IsMember(node))
+        if (_facts.Declared.Any(report => report.NodeId == node && report.Has(Faults.AwaitsEntries)) && _facts.IsMember(node))
         {
             return new(Describe(all)) { First = "Wait: it gets what it lacks from the leaders, as soon as it reaches them." };
         }
 
-        return !_facts.IsMember(node) ? Rejoin(Describe(all), [.. all.Where(id => !_facts.IsMember(id))]) : new(Describe(all))
+        if (!_facts.IsMember(node))
         {
-            First = $"Check that node {node} has its right volume and data path. If so, remove it:",
+            return Rejoin(Describe(all), [.. all.Where(id => !_facts.IsMember(id))]);
+        }
+
+        // A release without fault codes says only in words whether the member will be healed.
+        bool mayBeHealed = _facts.Declared.Any(r => r.NodeId == node && r is { Faults: null, LostJournal: true, LastIndex: 0 });
+        return new(Describe(all))
+        {
+            First = (mayBeHealed ? "Wait if its health says that a leader heals it. " : "")
+                + $"Check that node {node} has its right volume and data path. If so, remove it:",
             Command = Run($"members remove {Through} --all-streams --id {node}"),
             Loses = Outage.BadDisks[node] == MemberFaults.Contradicts
                 ? $"the writes that only node {node} has, if it is the others that run on old disks. Keep its data."
@@ -288,13 +348,13 @@ internal sealed class ClusterDiagnosis
     private Diagnosis? StoppedStream()
     {
         MemberReport[]? members = _facts.Streams.FirstOrDefault(
-            static members => !members.Any(static m => m.IsReady) && members.Any(static m => MemberFaults.StoppedAt(m) is not null));
+            static members => !members.Any(static m => m.IsReady) && members.Any(static m => m.StoppedAt is not null));
         if (members is null)
         {
             return null;
         }
 
-        MemberReport stopped = members.Where(static m => MemberFaults.StoppedAt(m) is not null).MaxBy(MemberFaults.StoppedAt)!;
+        MemberReport stopped = members.MaxBy(static m => m.StoppedAt)!;
         string problem = Sentence($"stream {stopped.Name} has stopped: {ReasonOf(stopped)}");
         string through = $"--node {_facts.AddressOf(stopped.NodeId)} {StreamOption(stopped)}";
         if (ClusterFacts.ViewOf(members).Membership.All.Intersect(_facts.Silent).ToArray() is [var silent, ..])
@@ -309,13 +369,13 @@ internal sealed class ClusterDiagnosis
         return new(problem)
         {
             First = "If the previous build has applied this entry, roll back. Otherwise deploy a fix, or look at the entry and skip it:",
-            Command = Run($"skip {through} --index {MemberFaults.StoppedAt(stopped)}"),
+            Command = Run($"skip {through} --index {stopped.StoppedAt}"),
             Loses = "the command in that entry. It shows the command, and asks before it changes anything.",
         };
     }
 
-    private Diagnosis? HeldMigration() => _facts.Declared.FirstOrDefault(static r => MemberFaults.HeldMigration(r) is not null) is { } held
-        ? new($"The build on node {held.NodeId} would repeat the {MemberFaults.HeldMigration(held)}, {MemberFaults.Undone}.")
+    private Diagnosis? HeldMigration() => _facts.Declared.FirstOrDefault(static r => r.HeldMigration is not null) is { } held
+        ? new($"The build on node {held.NodeId} would repeat the migration {held.HeldMigration}, {MemberFaults.Undone}.")
         {
             First = "If that migration was the mistake, deploy a build without it. Only if it is right:",
             Command = Run($"finalize --node {_facts.AddressOf(held.NodeId)}"),
@@ -327,9 +387,8 @@ internal sealed class ClusterDiagnosis
         from members in _facts.Streams
         where members.Any(static m => m.IsReady)
         from member in members
-        where member.KnownHealth == StreamHealth.Diverged
-            || (member.KnownHealth == StreamHealth.Failed && MemberFaults.StoppedAt(member) is not null)
-        select new Diagnosis(Sentence($"on node {member.NodeId}, stream {member.Name} is {member.Health}: {ReasonOf(member)}"))
+        where member.KnownHealth == StreamHealth.Diverged || member.Has(Faults.StateMachineFailed)
+        select new Diagnosis(DescribeHealth(member))
         {
             First = "If this node runs a new build, roll it back. Otherwise fix the cause, and replace its state with the leader's:",
             Command = Run($"rebuild --node {_facts.AddressOf(member.NodeId)} {StreamOption(member)}"),
@@ -392,7 +451,7 @@ internal sealed class ClusterDiagnosis
             ? Rejoin($"Since a forced recovery, node {sole} is the only voter.", excluded)
             : null;
 
-    private Diagnosis? SilentAddress() => _facts.SilentAddresses is [var address, ..]
+    private Diagnosis? SilentAddress() => _facts.Unanswered is [{ Address: var address }, ..]
         ? new($"{address} does not answer here, but no stream misses a member.")
         {
             First = "Check that address, or leave it out. A former member returns if you move its data aside, start it with Raft:Join, "

@@ -5,10 +5,10 @@ internal sealed class ClusterFacts
 {
     private readonly Dictionary<uint, string> _addresses = [];
 
-    /// <param name="answers">The reports from each address that was asked; null if it did not answer.</param>
-    public ClusterFacts(IReadOnlyList<(string Address, IReadOnlyList<MemberReport>? Reports)> answers)
+    /// <param name="answers">One for each address that was asked.</param>
+    public ClusterFacts(IReadOnlyList<NodeAnswer> answers)
     {
-        All = [.. answers.SelectMany(static answer => answer.Reports ?? []).DistinctBy(static r => (r.StreamId, r.NodeId, r.Identity))];
+        All = [.. answers.SelectMany(static answer => answer.Reports).DistinctBy(static r => (r.StreamId, r.NodeId, r.Identity))];
         Declared = [.. All.Where(static report => !report.IsTenant)];
         foreach ((uint id, string address) in Declared.OrderBy(static r => (r.Generation, r.Commit)).SelectMany(r => r.Addresses ?? []))
         {
@@ -16,24 +16,27 @@ internal sealed class ClusterFacts
         }
 
         // The operator reaches a node where it has answered, whatever its peers call it.
-        foreach ((string address, IReadOnlyList<MemberReport>? reports) in answers.Where(static answer => answer.Reports is [_, ..]))
+        foreach (NodeAnswer answer in answers.Where(static answer => answer.Reports is [_, ..]))
         {
-            _addresses[reports![0].NodeId] = address;
+            _addresses[answer.Reports[0].NodeId] = answer.Address;
         }
 
         Streams = [.. All.GroupBy(static report => report.StreamId).Select(static members => members.ToArray())];
         Answering = [.. All.Select(static report => report.NodeId).Distinct().Order()];
-        SilentAddresses = [.. answers.Where(static answer => answer.Reports is null).Select(static answer => answer.Address)];
+        Unanswered = [.. answers.Where(static answer => answer.IsSilent)];
         uint[] others = [.. Streams.SelectMany(members => ViewOf(members).Membership.All).Except(Answering).Order()];
 
         // Earlier releases report no addresses, and the operator may use other names. Then the number of answers tells.
         Unasked = others.Length <= answers.Count(static answer => answer.Reports is not [_, ..]) ? [] : [.. others.Where(IsUnasked)];
         Silent = [.. others.Except(Unasked)];
-        Outage = new Outage(Answering.Concat(others)
-            .ToDictionary(id => id, id => Answering.Contains(id) ? Array.FindAll(All, report => report.NodeId == id) : null));
+        Outage = new Outage(
+            Answering.Concat(others)
+                .ToDictionary(id => id, id => Answering.Contains(id) ? Array.FindAll(All, report => report.NodeId == id) : null),
+            Silent.ToDictionary(id => id, id => Array.Find(Unanswered, answer => IsAt(answer, AddressOf(id)))?.Silence ?? default));
+        Histories = FindHistories();
 
         bool IsUnasked(uint id) => _addresses.TryGetValue(id, out string? address)
-            ? !answers.Any(answer => Plain(answer.Address).Equals(address, StringComparison.OrdinalIgnoreCase))
+            ? !answers.Any(answer => IsAt(answer, address))
             : Declared.Any(report => report.Addresses is null && report.Membership.All.Contains(id));
     }
 
@@ -53,7 +56,17 @@ internal sealed class ClusterFacts
     /// <summary>The members of which nothing is known.</summary>
     public uint[] Unasked { get; }
 
-    public string[] SilentAddresses { get; }
+    /// <summary>The addresses that were asked in vain, whether or not they are those of members.</summary>
+    public NodeAnswer[] Unanswered { get; }
+
+    /// <summary>The members of the first declared stream that has separate histories, by history. Empty if no stream has.</summary>
+    public MemberReport[][] Histories { get; }
+
+    /// <summary>
+    /// The only one of the <see cref="Histories"/> that a restore has not replaced, according to the backups; null if they do not tell.
+    /// </summary>
+    public MemberReport[]? CurrentHistory =>
+        Array.FindAll(Histories, static side => !side.All(static m => m.Has(Faults.AwaitsEntries))) is [var only] ? only : null;
 
     public Outage Outage { get; }
 
@@ -75,4 +88,11 @@ internal sealed class ClusterFacts
     public bool IsMember(uint node) => Streams.Select(ViewOf).Any(view => !view.IsTenant && view.Membership.All.Contains(node));
 
     private static string Plain(string address) => address[(address.LastIndexOf('@') + 1)..];
+
+    private static bool IsAt(NodeAnswer answer, string address) =>
+        Plain(answer.Address).Equals(address, StringComparison.OrdinalIgnoreCase);
+
+    private MemberReport[][] FindHistories() => Streams.Where(static members => !members[0].IsTenant)
+        .Select(static members => members.Where(static m => m.HasIdentity).GroupBy(static m => m.Identity, (_, side) => side.ToArray()))
+        .FirstOrDefault(static sides => sides.Count() > 1)?.ToArray() ?? [];
 }

@@ -8,10 +8,13 @@ internal sealed class Outage
     private readonly HashSet<uint> _running;
     private readonly MemberReport[] _streams;
     private readonly ILookup<uint, MemberReport> _members;
+    private readonly IReadOnlyDictionary<uint, Silence> _silences;
 
     /// <param name="reports">The streams of each known node; null for a node that does not answer.</param>
-    public Outage(IReadOnlyDictionary<uint, MemberReport[]?> reports)
+    /// <param name="silences">Why they do not answer, where that is known.</param>
+    public Outage(IReadOnlyDictionary<uint, MemberReport[]?> reports, IReadOnlyDictionary<uint, Silence>? silences = null)
     {
+        _silences = silences ?? new Dictionary<uint, Silence>();
         MemberReport[] all = [.. reports.Values.SelectMany(r => r ?? [])];
 
         // The tool may be unable to reach a node that the others reach.
@@ -53,6 +56,18 @@ internal sealed class Outage
         string.Join(", ", streams.Take(MaxNamed).Select(s => TerminalText.Short(s.Name)))
         + (streams.Count > MaxNamed ? $" and {streams.Count - MaxNamed} more" : string.Empty);
 
+    /// <summary>Why a node that is <see cref="Down"/> does not take part, in words that follow its name.</summary>
+    public string WhyDown(uint node) => BadDisks.GetValueOrDefault(node) ?? _silences.GetValueOrDefault(node).Describe();
+
+    /// <summary>
+    /// Why these nodes must not be given up although they do not answer, and what to do instead: one of them is running, and they may
+    /// be a healthy majority. Null if none is known to run.
+    /// </summary>
+    public string? WhyNotGone(IEnumerable<uint> nodes) =>
+        nodes.Where(id => _silences.GetValueOrDefault(id).IsRunning()).Order().ToArray() is [var node, ..]
+            ? $"Node {node} {WhyDown(node)}. {_silences[node].Remedy()}"
+            : null;
+
     /// <summary>The members that a stream can be recovered with; none if no running voter has any of its data.</summary>
     public uint[] SurvivorsOf(MemberReport stream)
     {
@@ -73,12 +88,15 @@ internal sealed class Outage
         List<string> lines = [];
         if (waiting.Length > 0)
         {
-            lines.Add($"Left without a quorum: {Names(waiting)}. Start {Nodes(unnamed)}, or if gone for good, add {Ids(unnamed)}.");
+            string remedy = WhyNotGone(unnamed) ?? $"Start {Nodes(unnamed)}, or if gone for good, add {Ids(unnamed)}.";
+            lines.Add($"Left without a quorum: {Names(waiting)}. {remedy}");
         }
 
         if (lost.Length > 0)
         {
-            lines.Add($"Left without a quorum, because {NoCopyOf(lost)}.");
+            lines.Add(WhyNotGone(Down) is { } running
+                ? $"Left without a quorum: {Names(lost)}. {running}"
+                : $"Left without a quorum, because {NoCopyOf(lost)}.");
         }
 
         return [.. lines];
@@ -128,9 +146,15 @@ internal sealed class Outage
             return null;
         }
 
+        string problem = $"These streams have no quorum without {Nodes(Down)}: {Names(streams)}.";
+        if (WhyNotGone(Down) is { } running)
+        {
+            return $"{problem} {running}";
+        }
+
         MemberReport[] recoverable = [.. streams.Where(s => SurvivorsOf(s).Length > 0)];
         MemberReport[] lost = [.. streams.Except(recoverable)];
-        List<string> lines = [$"These streams have no quorum without {Nodes(Down)}: {Names(streams)}."];
+        List<string> lines = [problem];
         lines.Add("If one of those nodes can return with its data, start it: then nothing is lost. If they are gone for good:");
         if (recoverable.Length > 0)
         {

@@ -86,13 +86,9 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         .Select(links => $"commands of {links.Key} throw, and none has succeeded with this build")
         .Min(StringComparer.Ordinal);
 
-    private string? FindUndoneMigration() => (
-        from link in streams.Links
-        from undone in MigrationHolds.Of(streams.ActorSystem).In(link.Id)
-        let build = BuildOf(link)
-        where build is { Migration.IsDecided: false }
-        where (build.Finalized?.Build.Version ?? 0) < undone.Version && undone.Version <= build.Build.Version
-        select $"stream {link.Definition.Label} would repeat its migration to version {undone.Version}, {MemberFaults.Undone}")
+    private string? FindUndoneMigration() => MigrationHolds.Of(streams.ActorSystem).FindRepeated(streams)
+        .Select(static found =>
+            $"stream {found.Link.Definition.Label} would repeat its migration to version {found.Migration.Version}, {MemberFaults.Undone}")
         .Min(StringComparer.Ordinal);
 
     /// <summary>All that a decision waits for, and of the others a few that an operator has to hear of, the latest first.</summary>

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Threads;
 
 namespace RaftActors.Internal.Host.Restores;
@@ -13,6 +14,29 @@ internal sealed class MigrationHolds : IExtension
     public static MigrationHolds Of(ActorSystem system) => system.WithExtension<MigrationHolds, Provider>();
 
     public IEnumerable<UndoneMigration> In(StreamId stream) => _undone.Where(migration => migration.Stream == stream.Value);
+
+    /// <summary>The migration that the node holds back now, if any: start-up code waits for it, or finalization would run it.</summary>
+    public UndoneMigration? FindHeld(RaftStreams streams)
+    {
+        lock (_gate)
+        {
+            if (_awaited is [var awaited, ..])
+            {
+                return awaited;
+            }
+        }
+
+        return _undone is [] ? null : FindRepeated(streams).Select(static found => found.Migration).FirstOrDefault();
+    }
+
+    /// <summary>The undone migrations to a state machine version that the finalization of this node's build would repeat.</summary>
+    public IEnumerable<(StreamLink Link, UndoneMigration Migration)> FindRepeated(RaftStreams streams) =>
+        from link in streams.Links
+        from undone in In(link.Id)
+        let build = link.Gate.Node is null ? null : streams.Builds.Find(link)
+        where build is { Migration.IsDecided: false }
+        where (build.Finalized?.Build.Version ?? 0) < undone.Version && undone.Version <= build.Build.Version
+        select (link, undone);
 
     /// <summary>Takes them over from the record of an earlier process. It blocks.</summary>
     public void Load(string? stateDirectory) => _undone = RestoreRecord.Read(stateDirectory).Undone;

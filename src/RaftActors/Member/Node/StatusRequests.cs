@@ -1,4 +1,5 @@
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.FeatureHosting;
@@ -24,6 +25,8 @@ internal sealed class StatusRequests(
     RequestDeadlines deadlines)
 {
     private static readonly TimeSpan EndlessQuery = TimeSpan.FromSeconds(30);
+
+    private readonly FaultCheck _faults = new(node, applying, health);
 
     /// <summary>Unlike a command, a query does not come back after a restart. But one tenant is no reason to stop all the others.</summary>
     private bool NeedsRestart => node.Link.Definition.IsDeclared
@@ -63,6 +66,9 @@ internal sealed class StatusRequests(
             Peers = [.. peers],
             Health = state,
             HealthReason = why,
+            Faults = _faults.FaultsOf(state),
+            StoppedAt = _faults.StoppedAt(state),
+            Entries = EntryCounter.Of(core),
             NeedsRestart = state == StreamHealth.Stalled && NeedsRestart,
             AwaitsRollout = node.Link.Status.AwaitsRollout
                 && (state is StreamHealth.NoLeader or StreamHealth.CatchingUp || health.Serves(state)),

@@ -41,14 +41,15 @@ internal static class MembershipText
     }
 
     /// <summary>
-    /// Suggests a restore if the node has a backup folder, and the member knows of an existing stream but has neither entries nor a leader;
-    /// otherwise null. All members end up like this if their disks are lost one after another. None would start the stream afresh then, so
-    /// none has a <see cref="FoundingVeto"/>, the objection to that which would otherwise suggest the restore.
+    /// Names the node's backup folder if the member knows of an existing stream but has neither entries nor a leader; otherwise null. All
+    /// members end up like this if their disks are lost one after another, and none has a <see cref="FoundingVeto"/> then. But so does a
+    /// single one beside healthy nodes, so only the diagnosis may advise a restore.
     /// </summary>
     public static string? WhyItMayNeedRestore(RaftCore core, StreamLink link) =>
         link is { Definition.IsDeclared: true, BackupFolder: { } folder }
         && core is { Leader.IsNone: true, Identity.IsGiven: true, Founding.Joins: false } && core.LastEntry == EntryId.Zero
-            ? $"no leader is known, and this node has no data; see whether {folder} holds backups. {FoundingVeto.Remedies(folder)}"
+            ? "no leader is known, and this node has no data. Follow 'raftactors status', which knows whether another node still has the "
+                + $"data, or only the backups in {folder}"
             : null;
 
     /// <summary>Explains why a member knows no leader, with the most specific reason that applies.</summary>

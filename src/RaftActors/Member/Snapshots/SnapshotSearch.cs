@@ -48,10 +48,12 @@ internal static class SnapshotSearch
     }
 
     /// <summary>The refusal of a start, with what the operator can do.</summary>
-    public static NoUsableSnapshot Unusable(LogCompacted compaction, string why) => new(
-        $"the log starts after {compaction.Base}, and no snapshot that covers what is missing can be used: {why}. "
-        + Diagnostics.Advice.MemberFaults.SeeStatus,
-        null);
+    public static NoUsableSnapshot Unusable(LogCompacted compaction, string why)
+    {
+        string reason = $"the log starts after {compaction.Base}, and no snapshot that covers what is missing can be used: {why}. "
+            + Diagnostics.Advice.MemberFaults.SeeStatus;
+        return new NoUsableSnapshot(reason, new NoUsableSnapshotException(reason));
+    }
 
     private static string? WhyForeign(SnapshotInfo found, LogIndex index, LogCompacted compaction) =>
         found.Membership.Identity.IsAnotherThan(compaction.State.Identity)

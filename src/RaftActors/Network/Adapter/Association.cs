@@ -6,6 +6,7 @@ using Akka.Remote;
 using Akka.Remote.Transport;
 using Akka.Serialization;
 using Google.Protobuf;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Network.Adapter;
@@ -710,10 +711,11 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         }
         else if (Origin is null)
         {
-            Table.RecordFailure(peer, _adapter.SchemeIdentifier.Contains("ssl", StringComparison.Ordinal)
+            string reason = _adapter.SchemeIdentifier.Contains("ssl", StringComparison.Ordinal)
                 ? "it closed the connection after the TLS handshake, so it probably refuses this side's certificate; its log says why"
                 : "it closed the connection without a handshake, so it probably requires TLS, which this side is not configured for "
-                    + "(with Raft__Secret or certificates), or the port is not the node's but, for instance, its web server's");
+                    + "(with Raft__Secret or certificates), or the port is not the node's but, for instance, its web server's";
+            Table.RecordFailure(peer, new DialFailure(Silence.Credentials, reason));
         }
         else if (isLost)
         {

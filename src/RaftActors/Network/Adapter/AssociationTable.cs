@@ -9,7 +9,7 @@ internal sealed class AssociationTable
 
     private readonly Lock _guard = new();
     private readonly Dictionary<Endpoint, Association[]> _open = [];
-    private readonly Dictionary<Endpoint, string> _failures = [];
+    private readonly Dictionary<Endpoint, DialFailure> _failures = [];
     private readonly HashSet<Endpoint> _withSystemMessages = [];
     private readonly HashSet<Endpoint> _withAbandonedDial = [];
     private readonly ConcurrentDictionary<Endpoint, MemberRoute> _routes = new();
@@ -76,7 +76,7 @@ internal sealed class AssociationTable
         }
     }
 
-    public void RecordFailure(Endpoint peer, string reason)
+    public void RecordFailure(Endpoint peer, DialFailure failure)
     {
         lock (_guard)
         {
@@ -85,12 +85,12 @@ internal sealed class AssociationTable
                 _failures.Clear();
             }
 
-            _failures[peer] = reason;
+            _failures[peer] = failure;
         }
     }
 
     /// <summary>Why the last attempt to connect failed; null if it did not.</summary>
-    public string? FailureOf(Endpoint peer)
+    public DialFailure? FailureOf(Endpoint peer)
     {
         lock (_guard)
         {

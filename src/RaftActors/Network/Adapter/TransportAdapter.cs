@@ -7,6 +7,7 @@ using Akka.Remote.Transport;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Transport;
 using AkkaTransport = Akka.Remote.Transport.Transport;
 
 namespace RaftActors.Internal.Network.Adapter;
@@ -120,12 +121,15 @@ internal sealed class TransportAdapter(AkkaTransport inner, ExtendedActorSystem 
             Association association = new(this, await DialAsync(remoteAddress, peer).ConfigureAwait(false), peer) { DialTurn = turn };
             return association.Admit(peer) is { } refusal
                 ? throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {refusal}.")
+                {
+                    HResult = DialErrors.Handshake,
+                }
                 : association;
         }
         catch (Exception e)
         {
             turn.Dispose();
-            Associations.RecordFailure(peer, e.GetBaseException().Message);
+            Associations.RecordFailure(peer, DialFailure.Of(e));
 
             // Akka.Remote only reads from the connection of a peer that has reconnected, and dials back for ever. After this failure it
             // answers on the peer's next connection, so have the peer open one.

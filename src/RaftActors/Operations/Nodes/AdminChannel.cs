@@ -2,6 +2,7 @@ using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Network.Adapter;
 
 namespace RaftActors.Internal.Operations.Nodes;
@@ -145,7 +146,7 @@ internal sealed class AdminChannel(ActorSystem system)
         }
         catch (AskTimeoutException e)
         {
-            throw new NodeUnreachableException(silence, e);
+            throw new NodeUnreachableException(silence, e) { Silence = Silence.Unresponsive };
         }
     }
 
@@ -162,13 +163,13 @@ internal sealed class AdminChannel(ActorSystem system)
 
         Address own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
         Address peer = PeerAddress.Resolve(address, own);
-        string? problem = (own.Protocol, peer.Protocol) switch
+        DialFailure? problem = (own.Protocol, peer.Protocol) switch
         {
-            ("akka.tcp", "akka.ssl.tcp") => $"{peer} requires TLS, which this side is not configured for.",
-            ("akka.ssl.tcp", "akka.tcp") => $"{peer} is an address without TLS, and this side uses TLS.",
+            ("akka.tcp", "akka.ssl.tcp") => new(Silence.Credentials, $"{peer} requires TLS, which this side is not configured for."),
+            ("akka.ssl.tcp", "akka.tcp") => new(Silence.Credentials, $"{peer} is an address without TLS, and this side uses TLS."),
             _ => await NodeProbe.RunAsync(system, peer, timeout, _names).WaitAsync(cancellationToken).ConfigureAwait(false),
         };
-        return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
+        return problem is null ? peer : throw new NodeUnreachableException(problem.Reason + consequence) { Silence = problem.Cause };
     }
 
     private async Task<string[]> AskIdentitiesAsync(string address, string systemName, string stream, CancellationToken token) =>

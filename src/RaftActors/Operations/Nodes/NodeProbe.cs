@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
 using Akka.Remote;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Network.Adapter;
 using RaftActors.Internal.Network.Remoting;
 
@@ -10,7 +11,7 @@ namespace RaftActors.Internal.Operations.Nodes;
 /// Finds out whether a node's answers arrive before a request is sent to it, and why not. A request is thus never executed by a node
 /// that had no way to answer.
 /// </summary>
-internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames names, TaskCompletionSource<string?> result)
+internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames names, TaskCompletionSource<DialFailure?> result)
     : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
@@ -29,10 +30,10 @@ internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames nam
 
     private Association? Connection => _table?.With(_endpoint).LastOrDefault();
 
-    /// <summary>Null if the node answers; otherwise a sentence that says why it does not.</summary>
-    public static Task<string?> RunAsync(ActorSystem system, Address node, TimeSpan timeout, LearnedNames names)
+    /// <summary>Null if the node answers; otherwise why it does not, with a whole sentence as the reason.</summary>
+    public static Task<DialFailure?> RunAsync(ActorSystem system, Address node, TimeSpan timeout, LearnedNames names)
     {
-        TaskCompletionSource<string?> result = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<DialFailure?> result = new(TaskCreationOptions.RunContinuationsAsynchronously);
 #pragma warning disable AK1008 // Called from outside any actor.
         system.ActorOf(Props.Create(() => new NodeProbe(node, timeout, names, result)));
 #pragma warning restore AK1008
@@ -50,7 +51,7 @@ internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames nam
     protected override void PostStop()
     {
         RemotingEvents.Unsubscribe(Context.System, Self);
-        result.TrySetResult($"This actor system ended before {node} answered.");
+        result.TrySetResult(new DialFailure(Silence.NoConnection, $"This actor system ended before {node} answered."));
     }
 
     protected override void OnReceive(object message)
@@ -58,10 +59,12 @@ internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames nam
         switch (message)
         {
             case ActorIdentity { Subject: { } subject }:
-                End(names.WhyForeign(node, subject.Path.Address.System));
+                End(Silence.OtherSystem, names.WhyForeign(node, subject.Path.Address.System));
                 break;
             case var _ when Connection?.Origin is { } origin && origin.System != node.System && node.System != Endpoint.AnySystem:
-                End($"{node} did not answer: its actor system is named '{origin.System}', not '{node.System}'. "
+                End(
+                    Silence.OtherSystem,
+                    $"{node} did not answer: its actor system is named '{origin.System}', not '{node.System}'. "
                     + $"Use that name (--system {origin.System}), or check the address.");
                 break;
             case ActorIdentity:
@@ -69,34 +72,45 @@ internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames nam
                 _foundNoActor = true;
                 break;
             case AssociationErrorEvent error when error.RemoteAddress == node:
-                End($"{node} did not answer: {Cause(_table?.FailureOf(_endpoint) ?? error.Cause.GetBaseException().Message)}.");
+                DialFailure failure = _table?.FailureOf(_endpoint) ?? WhyEnded(error.Cause);
+                End(failure.Cause, $"{node} did not answer: {Trim(failure.Reason)}.");
                 break;
             case Signal.Retry:
                 Context.ActorSelection($"{node}/user/raft").Tell(new Identify("probe"), Self);
                 break;
             case Signal.Deadline:
-                End(string.Create(CultureInfo.InvariantCulture, $"{node} did not answer within {timeout.TotalSeconds:0.#} s{Silence()}."));
+                (Silence cause, string details) = WhySilent();
+                string seconds = timeout.TotalSeconds.ToString("0.#", CultureInfo.InvariantCulture);
+                End(cause, $"{node} did not answer within {seconds} s{details}.");
                 break;
         }
     }
 
     // The transport's message starts with the address, which the sentence has already.
-    private static string Cause(string message) =>
+    private static string Trim(string message) =>
         (message.IndexOf("]: ", StringComparison.Ordinal) is > 0 and int at ? message[(at + 3)..] : message).TrimEnd('.');
 
-    private string Silence() => Connection switch
+    /// <summary>The adapter records each dial that fails. Without such a record, the node has accepted the connection.</summary>
+    private DialFailure WhyEnded(Exception cause) =>
+        _table is null ? DialFailure.Of(cause) : new DialFailure(Silence.Unresponsive, cause.GetBaseException().Message);
+
+    private (Silence Cause, string Details) WhySilent() => Connection switch
     {
-        { Origin: null } => ": it accepts connections but sends no handshake, so it is frozen or not an Akka.NET node",
-        not null when _foundNoActor => ": its actor system does not run RaftActors, or is still starting",
-        not null => ": it is connected but silent, so it is overloaded or answers only by dialling back, as release 0.2.0 does",
-        _ when _table is null => "",
-        _ when _table.FailureOf(_endpoint) is { } failure => $": {Cause(failure)}",
-        _ => ": no connection was established, so the host is down or frozen, or a firewall drops the packets",
+        { Origin: null } =>
+            (Silence.Unresponsive, ": it accepts connections but sends no handshake, so it is frozen or not an Akka.NET node"),
+        not null when _foundNoActor => (Silence.Unresponsive, ": its actor system does not run RaftActors, or is still starting"),
+        not null => (
+            Silence.Unresponsive,
+            ": it is connected but silent, so it is overloaded or answers only by dialling back, as release 0.2.0 does"),
+        _ when _table is null => (Silence.NoConnection, ""),
+        _ when _table.FailureOf(_endpoint) is { } failure => (failure.Cause, $": {Trim(failure.Reason)}"),
+        _ => (Silence.NoConnection, ": no connection was established, so the host is down or frozen, or a firewall drops the packets"),
     };
 
-    private void End(string? problem)
+    /// <summary>Ends the probe. Without a problem, the node has answered.</summary>
+    private void End(Silence cause, string? problem)
     {
-        result.TrySetResult(problem);
+        result.TrySetResult(problem is null ? null : new DialFailure(cause, problem));
         Context.Stop(Self);
     }
 }

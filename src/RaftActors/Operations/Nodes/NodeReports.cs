@@ -16,7 +16,8 @@ internal static class NodeReports
             return report;
         }
 
-        string[] undone = [.. MigrationHolds.Of(streams.ActorSystem).In(status.Stream).Select(static held => held.Name).OfType<string>()];
+        MigrationHolds holds = MigrationHolds.Of(streams.ActorSystem);
+        string[] undone = [.. holds.In(status.Stream).Select(static held => held.Name).OfType<string>()];
         return report with
         {
             Addresses = status.Membership.Members.Concat(status.Membership.Outgoing).Concat(status.Membership.Recovery?.Excluded ?? [])
@@ -26,6 +27,7 @@ internal static class NodeReports
             BackupAgeSeconds = (long?)node.Resources.Backups?.Invoke().Age.TotalSeconds,
             BackedUpIndex = status.BackedUpIndex,
             UndoneMigrations = undone is [] ? null : undone,
+            HeldMigration = holds.FindHeld(streams) is { } migration ? migration.Name ?? $"to version {migration.Version}" : null,
             RewoundFrom = node.Resources.RewoundFrom,
         };
     }

@@ -38,6 +38,9 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     /// <summary>The health value to report while <see cref="Failure"/> is set. Meaningless otherwise.</summary>
     public StreamHealth FailureHealth => _stopped?.Health ?? StreamHealth.Diverged;
 
+    /// <summary>The first of the entries of which one has stopped the state machine; null if it runs, or no entry is to blame.</summary>
+    public LogIndex? Suspect => _stopped?.Suspects?.From;
+
     /// <summary>
     /// True once the state machine has stopped applying entries. False for a state that was merely found to differ from the others' before
     /// the start (<see cref="WhyDivergedAtStart"/>): that is still kept up to date, so that it can be compared.

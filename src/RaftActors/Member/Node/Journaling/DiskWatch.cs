@@ -86,11 +86,16 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
     public string? WhyOutdated => !node.Core.HasForgottenEntries ? null
         : $"this member lacks entries that it had when it last wrote to {node.Link.BackupFolder}, up to index "
             + $"{node.Core.Options.Forgotten.Index}: it was restored from an old copy of its disk, has lost part of its data, or a "
-            + $"restore has replaced its cluster. It {MemberFaults.UntilCaughtUp}. If no other node has them, start it on its current "
-            + $"disk, or set Raft:RestoreUntil on all nodes. Raft:AcceptLossUntil gives them up instead. {MemberFaults.SeeStatus}";
+            + "restore has replaced its cluster. It neither votes nor serves until a leader has sent it those entries. "
+            + $"{RemediesIfAlone}{MemberFaults.SeeStatus}";
 
     /// <summary>How long a symptom, such as an unconfirmed write, must last before the disk is blamed.</summary>
     public TimeSpan Timeout => node.Link.Settings.ElectionTimeoutMax * 1.5;
+
+    /// <summary>A member that has others names no remedy for the whole cluster, because it cannot tell whether they are healthy.</summary>
+    private string RemediesIfAlone => node.Core.Membership.Members is [_]
+        ? "Start it on its current disk, or set Raft:RestoreUntil. Raft:AcceptLossUntil gives the entries up instead. "
+        : "";
 
     /// <summary>How long a client waits for an answer by default.</summary>
     private TimeSpan ClientTimeout => node.Link.Settings.ClientTimeout;

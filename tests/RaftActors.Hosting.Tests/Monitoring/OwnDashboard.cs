@@ -1,0 +1,21 @@
+using Akka.Actor;
+using RaftActors.Hosting.Dashboard;
+using RaftActors.Internal.Operations.Nodes;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.Monitoring;
+
+internal static class OwnDashboard
+{
+    /// <summary>What the dashboard of a node shows once every other node has answered, or has failed to.</summary>
+    public static async Task<ClusterView> ReadAsync(ActorSystem system)
+    {
+        RaftStreams streams = RaftStreams.Get(system);
+        IReadOnlyList<StreamStatus> own = await streams.GetStatusAsync();
+        OtherMembers members = new(system);
+        DashboardNode[] others = await Poll.UntilAsync(
+            async () => (await members.RefreshAsync(own, default)).ToArray(), nodes => nodes.All(node => node.Answers is not null));
+        DashboardNode here = new(streams.NodeId.Value, "here", [.. own.Select(s => NodeReports.Of(s, streams))], true) { IsHere = true };
+        return new ClusterView([here, .. others]);
+    }
+}
