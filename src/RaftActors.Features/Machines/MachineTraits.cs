@@ -31,7 +31,7 @@ internal sealed record MachineTraits
     public bool RunsOnlySql { get; init; }
 
     /// <summary>The typed format of its build; 0 for a byte state machine.</summary>
-    public byte Format => IsTyped ? LogRules.FormatFor(IsOnDisk) : (byte)0;
+    public byte Format => IsTyped ? LogRules.CurrentFormat : (byte)0;
 
     /// <summary>Some of its commands use the replicated time, so the leader stamps all.</summary>
     public bool IsTimed { get; init; }

@@ -20,10 +20,17 @@ namespace RaftActors.Features.Versions;
 /// <param name="Skipped">Entries that are left out.</param>
 internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogIndex> Skipped)
 {
-    public const byte CurrentFormat = OperatorFormat;
+    /// <summary>The format that a typed state machine's stream rises to.</summary>
+    public const byte CurrentFormat = SeededFormat;
 
-    /// <summary>Adds operators' changes, and ANALYZE in commands. Only states on disk rise to it; others can return to 0.4.0.</summary>
+    /// <summary>Adds operators' changes, and ANALYZE in commands, for states on disk.</summary>
     public const byte OperatorFormat = 2;
+
+    /// <summary>
+    /// Adds random seeds to entries. Every change since release 0.7.0 in how an entry is applied holds from this format on, so that
+    /// earlier entries replay as they did.
+    /// </summary>
+    public const byte SeededFormat = 3;
 
     private const int HeaderSize = 9;
     private const int FinalizationSize = 12;
@@ -45,9 +52,6 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
     public bool IsNone => Version == 0 && Format == 0 && Skipped.IsEmpty && Schema.IsEmpty;
 
     private static ReadOnlySpan<byte> EntryPrefix => [0, 0, 0, 0, 0x56];
-
-    /// <summary>The format that a typed state machine's stream rises to.</summary>
-    public static byte FormatFor(bool isOnDisk) => isOnDisk ? OperatorFormat : (byte)1;
 
     public static LogRules Skip(LogIndex entry) => new(0, 0, [entry]);
 

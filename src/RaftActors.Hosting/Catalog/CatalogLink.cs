@@ -83,7 +83,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public void Register(IStateMachine sample, Func<string?> whyNotReady, Func<NodeId, Task<int>> beginDrain)
     {
         Build build = sample is ITypedMachine typed
-            ? new Build(sample.StateMachineVersion, LogRules.FormatFor(typed.Store is not null), typed.Finalized.Schema.Bytes)
+            ? new Build(sample.StateMachineVersion, LogRules.CurrentFormat, typed.Finalized.Schema.Bytes)
             : new Build(sample.StateMachineVersion, 0, []);
         bool isOnDisk = sample is ITypedMachine { Store: not null };
         bool lacksImport = sample is ITypedMachine { Store: not null, Movable: null };

@@ -132,20 +132,20 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
 
     /// <summary>
     /// Returns the refusal of an operator's change to the state: this state machine supports none, a member of release 0.4.0 may have to
-    /// apply it, or it has failed repeatedly. Null if it may be appended.
+    /// apply it, the state has not moved to disk yet, or it has failed repeatedly. Null if it may be appended.
     /// </summary>
     private ProposalRefused? WhyNotOperatorChange(PendingProposal proposal)
     {
-        if (machine.Traits.Format < LogRules.OperatorFormat)
+        if (!machine.Traits.IsOnDisk)
         {
             return new ProposalRefused(RefusalCode.Invalid, OperatorQuery.NotSupported);
         }
 
-        if (features.Admission.Rules.Format < LogRules.OperatorFormat)
+        if (features.Admission.Rules.Format < LogRules.OperatorFormat || !features.Conditions.IsOnDisk)
         {
             return new ProposalRefused(
                 RefusalCode.VersionNotEffective,
-                "release 0.4.0 could not apply the change. Finish the deployment on all nodes, and if it is held, "
+                "the previous build could not apply the change. Finish the deployment on all nodes, and if it is held, "
                 + "run 'raftactors finalize'");
         }
 
