@@ -35,13 +35,26 @@ internal static class CertificateFile
         // Intermediates may also stand in the key's file.
         string keyText = key is null ? "" : Pem(key) ?? DerAsPem(key, password);
         all.ImportFromPem(keyText);
-        using X509Certificate2 read = WithKey(all, $"{text}\n{keyText}", password);
-        return Context(ForTls(read), all);
+        return Context(ForTls(WithKey(all, $"{text}\n{keyText}", password)), all);
     }
 
-    /// <summary>A copy with the same private key. Windows cannot use a key for TLS that exists in memory only.</summary>
-    public static X509Certificate2 ForTls(X509Certificate2 certificate) =>
-        X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
+    /// <summary>Takes over a certificate whose private key exists in memory only, and returns one that TLS can use.</summary>
+    /// <remarks>
+    /// Only Windows cannot use such a key, and needs a copy that was loaded from PKCS #12. On macOS, .NET has already put the key into a
+    /// temporary keychain. On Linux the export would fail in FIPS mode, where OpenSSL lacks its algorithms.
+    /// </remarks>
+    public static X509Certificate2 ForTls(X509Certificate2 certificate)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            return certificate;
+        }
+
+        using (certificate)
+        {
+            return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
+        }
+    }
 
     public static SslStreamCertificateContext Context(X509Certificate2 certificate, X509Certificate2Collection? others = null) =>
         SslStreamCertificateContext.Create(certificate, others, offline: true);

@@ -62,8 +62,7 @@ internal sealed class SecretAuthority
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForEndEntity(critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(serverAndClient, critical: false));
         using X509Certificate2 issued = Sign(request, Certificate.SubjectName);
-        using X509Certificate2 withKey = issued.CopyWithPrivateKey(key);
-        return CertificateFile.ForTls(withKey);
+        return CertificateFile.ForTls(issued.CopyWithPrivateKey(key));
     }
 
     // About one candidate in four billion is no valid key. The next one has another salt.
