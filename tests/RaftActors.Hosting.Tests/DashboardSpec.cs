@@ -2,6 +2,8 @@ using System.Net;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests;
@@ -89,6 +91,42 @@ public sealed class DashboardSpec
             change?.Invoke(request);
             using HttpResponseMessage answer = await node.Http(1).SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
             return answer.StatusCode;
+        }
+    }
+
+    // The client's request is what nginx sends for a bare proxy_pass: from loopback, for loopback, and without a further header.
+    [Theory]
+    [InlineData("Production", "/raft", HttpStatusCode.Forbidden)]
+    [InlineData("Production", "/raft/events", HttpStatusCode.Forbidden)]
+    [InlineData("Staging", "/anonymous", HttpStatusCode.Forbidden)]
+    [InlineData("Production", "/authorized/events", HttpStatusCode.OK)]
+    [InlineData("Production", "/open", HttpStatusCode.OK)]
+    [InlineData("Development", "/raft", HttpStatusCode.OK)]
+    public async Task Proxy_on_this_machine_must_need_authorization_or_a_permission_outside_of_development(
+        string environment, string path, HttpStatusCode expected)
+    {
+        await using HostCluster node = new(1, Configure, akka => akka.WithRaftStream<Counter>("counter"))
+        {
+            Endpoints = app =>
+            {
+                app.UseAuthorization();
+                app.MapRaftDashboard();
+                app.MapRaftDashboard("/authorized").RequireAuthorization(policy => policy.RequireAssertion(_ => true));
+                app.MapRaftDashboard("/anonymous").RequireAuthorization().AllowAnonymous();
+                app.MapRaftDashboard("/open", allowRemote: true);
+            },
+        };
+        await node.StartAsync(1);
+
+        using HttpResponseMessage answer = await node.Http(1).GetAsync(path, HttpCompletionOption.ResponseHeadersRead);
+
+        Assert.Equal(expected, answer.StatusCode);
+
+        void Configure(IHostApplicationBuilder host)
+        {
+            host.Environment.EnvironmentName = environment;
+            host.Configuration["RaftDashboard:AllowLocal"] = null;
+            host.Services.AddSingleton(host.Environment).AddAuthorization();
         }
     }
 

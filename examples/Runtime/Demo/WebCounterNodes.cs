@@ -85,6 +85,7 @@ internal sealed class WebCounterNodes : IDisposable
         string[] arguments =
         [
             program, $"--urls={UrlOf(node)}", "--Logging:LogLevel:Default=Warning", $"--Raft:NodeId={node}",
+            "--RaftDashboard:AllowLocal=true",
             .. Ids.Select(id => $"--Raft:Nodes:{id}=127.0.0.1:{_ports[Ids.Length + id - 1]}"),
         ];
         string dotnet = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } host ? host : "dotnet";

@@ -1,9 +1,12 @@
 using System.Net;
 using System.Security.Cryptography;
 using Akka.Actor;
+using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Dashboard;
@@ -17,12 +20,22 @@ public static class RaftDashboardExtensions
     private const string Refusal =
         "This page answers only to browsers on the same machine that ask for localhost. MapRaftDashboard(pattern, allowRemote: true) opens it to others; add RequireAuthorization() then.";
 
+    private const string Permission = "RaftDashboard:AllowLocal";
+
+    private const string RefusalInProduction =
+        "Outside of development this page needs RequireAuthorization(), because a proxy on this machine looks like a local browser. "
+        + $"If there is no such proxy, set {Permission} to true.";
+
     private static readonly Lazy<string> Page = new(ReadPage);
 
     /// <summary>
     /// Serves a read-only page with the nodes, what needs attention, the leader, progress, lag and health of every stream, and elections
     /// and membership changes as they happen. Conventions such as <c>RequireAuthorization()</c> apply to all of it.
     /// </summary>
+    /// <remarks>
+    /// By default it answers only browsers on the same machine. A proxy there can look like one, so outside of development it also needs
+    /// <c>RequireAuthorization()</c>, or the setting <c>RaftDashboard:AllowLocal</c>.
+    /// </remarks>
     /// <param name="endpoints">The application.</param>
     /// <param name="pattern">The path of the page; its events are served at <c>events</c> below it.</param>
     /// <param name="allowRemote">True to also serve other machines, and requests through a proxy.</param>
@@ -37,7 +50,9 @@ public static class RaftDashboardExtensions
         // Not before: asking for the actor system would start it while the application is still being put together.
         lifetime.ApplicationStarted.Register(
             () => OwnStreams.ShowOn(feed, services.GetRequiredService<ActorSystem>(), lifetime.ApplicationStopping));
-        return endpoints.MapDashboard(pattern, feed, allowRemote);
+        IEndpointConventionBuilder page = endpoints.MapDashboard(pattern, feed, allowRemote);
+        return allowRemote ? page : page.AddEndpointFilter((context, next) =>
+            MayTrustLoopback(context.HttpContext) ? next(context) : ValueTask.FromResult<object?>(Refuse(RefusalInProduction)));
     }
 
     /// <summary>Serves the page about whatever the feed is given.</summary>
@@ -50,11 +65,27 @@ public static class RaftDashboardExtensions
         if (!allowRemote)
         {
             group.AddEndpointFilter(async (context, next) =>
-                IsLocal(context.HttpContext) ? await next(context).ConfigureAwait(false) : TypedResults.Text(Refusal, statusCode: StatusCodes.Status403Forbidden));
+                IsLocal(context.HttpContext) ? await next(context).ConfigureAwait(false) : Refuse(Refusal));
         }
 
         return group.ExcludeFromDescription();
     }
+
+    private static ContentHttpResult Refuse(string reason) => TypedResults.Text(reason, statusCode: StatusCodes.Status403Forbidden);
+
+    /// <summary>A proxy that adds no header and names its target as the host, as nginx does, passes for a local browser.</summary>
+    private static bool MayTrustLoopback(HttpContext context)
+    {
+        IServiceProvider services = context.RequestServices;
+        return RequiresAuthorization(context.GetEndpoint()!.Metadata)
+            || (bool.TryParse(services.GetService<IConfiguration>()?[Permission], out bool isAllowed) && isAllowed)
+            || services.GetRequiredService<IHostEnvironment>().IsDevelopment()
+            || RaftStreams.Get(services.GetRequiredService<ActorSystem>()).Settings.IsDevelopment == true;
+    }
+
+    // A fallback policy does not count: it usually admits every user of the application, and was not chosen for this page.
+    private static bool RequiresAuthorization(EndpointMetadataCollection metadata) =>
+        metadata.GetMetadata<IAuthorizeData>() is not null && metadata.GetMetadata<IAllowAnonymous>() is null;
 
     // A proxy on this machine speaks for others. The host's name is checked because a page elsewhere can point a name of its own to 127.0.0.1.
     private static bool IsLocal(HttpContext context)

@@ -59,4 +59,5 @@ def web_node(hosts: list[Host], node: int, program: str, folder: str, variables:
         "--Logging:LogLevel:Microsoft=Warning", "--Logging:Console:FormatterName=simple",
         "--Logging:Console:FormatterOptions:SingleLine=true", "--Logging:Console:FormatterOptions:TimestampFormat=HH:mm:ss.fff "]
     return [*hosts[node].enter, "env", "-C", folder, *variables, "dotnet", program, f"--urls=http://0.0.0.0:{WEB}",
-            f"--contentRoot={os.path.dirname(os.path.abspath(__file__))}", f"--Raft:NodeId={node + 1}", *nodes, *logging]
+            f"--contentRoot={os.path.dirname(os.path.abspath(__file__))}", f"--Raft:NodeId={node + 1}", *nodes, *logging,
+            "--RaftDashboard:AllowLocal=true"]

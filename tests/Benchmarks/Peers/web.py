@@ -19,6 +19,7 @@ from rows import build, failures_noted, get, opened, say, table
 WEB_COUNTER = "examples/StateMachines/WebCounter/WebCounter"
 DATABASE_COUNTER = "tests/Benchmarks/Peers/DatabaseCounter/DatabaseCounter"
 QUIET = "--Logging:LogLevel:Default=Warning"
+DASHBOARD = "--RaftDashboard:AllowLocal=true"
 COUNTED_AT = {"/add/1": "/", "/append/1": "/appended"}
 
 
@@ -57,7 +58,7 @@ def url(port: int) -> str:
 def start_application(processes: Processes, node: int, program: str, port: int, *settings: str) -> None:
     """Its data is outside its content root, as in the README. It reaches its database without a proxy."""
     place = ["env", "-C", processes.folder(node), "no_proxy=127.0.0.1"]
-    processes.spawn(node, [*place, "dotnet", program, f"--urls={url(port)}", f"--contentRoot={HERE}", QUIET, *settings])
+    processes.spawn(node, [*place, "dotnet", program, f"--urls={url(port)}", f"--contentRoot={HERE}", QUIET, DASHBOARD, *settings])
 
 
 def wait_for(processes: Processes, address: str) -> None:

@@ -29,6 +29,7 @@ internal sealed class CounterNodes(ITestOutputHelper output) : WebProcesses(outp
     {
         string program = Path.Combine(Repository.Root, "examples", "StateMachines", "WebCounter", BuildOutput, "WebCounter.dll");
         Start(node, Application(node, program, RaftArguments(node, All))
+            .With("RaftDashboard__AllowLocal", "true")
             .With("DOTNET_STARTUP_HOOKS", Path.Combine(SlowDisk, BuildOutput, "SlowDisk.dll"))
             .With("SLOW_DISK_LIBRARY", Library)
             .With("SLOW_DISK_DELAY", Folder.File($"delay{node}"))

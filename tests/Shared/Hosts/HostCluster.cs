@@ -48,6 +48,7 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
                 new("Raft:DataPath", DataOf(node)),
                 new("Raft:Join", $"{join || !Founders.Contains(node)}"),
                 new("Raft:Hocon", Settings),
+                new("RaftDashboard:AllowLocal", "true"),
                 .. Founders.Union([node]).Select(n => new KeyValuePair<string, string?>($"Raft:Nodes:{n}", Address(n))),
             ]);
             services?.Invoke(builder);
