@@ -45,6 +45,23 @@ public sealed class ReleasedDepotSpec(ITestOutputHelper output) : ReleasedApplic
     }
 
     [Fact]
+    public async Task Key_must_stay_readable_for_0_7_0_while_the_upgrade_is_held()
+    {
+        TakeData();
+
+        StartDepot(All, "--Raft:Finalize=Manual");
+
+        foreach (int node in All)
+        {
+            await Nodes.GetAsync(node, "/health/ready");
+            await Nodes.GetAsync(node, $"/unprotect?token={Expected["token"]}");
+        }
+
+        Assert.NotEmpty(ByteSearch.FilesWith(Nodes.Folder.Path, "masterKey"));
+        Assert.Empty(ByteSearch.FilesWith(Nodes.Folder.Path, "encryptedKey"));
+    }
+
+    [Fact]
     public Task An_empty_node_must_restore_itself_to_the_newest_state() =>
         StartAndCheckAsync([1], $"--Raft:RestoreUntil={DateTime.UtcNow:s}Z");
 
@@ -96,6 +113,8 @@ public sealed class ReleasedDepotSpec(ITestOutputHelper output) : ReleasedApplic
             Assert.Equal((string?)Expected["text"], (string?)unprotected["text"]);
         }
 
+        // Release 0.7.0 has stored the key in plain text.
+        await Poll.UntilAsync(() => Nodes.Lines.Any(line => line.Contains("are now encrypted", StringComparison.Ordinal)));
         await AssertUnfinishedWriteIsDroppedAsync(nodes, state);
     }
 

@@ -23,13 +23,15 @@ internal sealed class SecretSetting : IHoconElement
     /// <param name="section">The transport's section.</param>
     /// <param name="path">Where that is, for messages.</param>
     /// <exception cref="ConfigurationException">A secret is too weak, or there are too many. The message has none of them.</exception>
-    public static string[] Read(Config section, string path)
-    {
-        if (section.GetValue(Key) is not { } value || Hide(value) is not { Length: > 0 } text)
-        {
-            return [];
-        }
+    public static string[] Read(Config section, string path) =>
+        section.GetValue(Key) is { } value && Hide(value) is { Length: > 0 } text ? Parse(text, $"Raft:Secret ({path}.{Key})") : [];
 
+    /// <summary>Splits the value of a setting into one secret, or an old and a new one.</summary>
+    /// <param name="text">The value.</param>
+    /// <param name="setting">The setting's name, for messages.</param>
+    /// <exception cref="ConfigurationException">A secret is too weak, or there are too many. The message has none of them.</exception>
+    public static string[] Parse(string text, string setting)
+    {
         // The content of a file may begin with a byte order mark, and end with a line break.
         string[] secrets = text.Trim('\uFEFF').Split(',', StringSplitOptions.TrimEntries);
         string? problem = secrets switch
@@ -42,7 +44,7 @@ internal sealed class SecretSetting : IHoconElement
             _ => null,
         };
         return problem is null ? secrets : throw new ConfigurationException(
-            $"Raft:Secret ({path}.{Key}) {problem}. Generate one with 'raftactors secret'. A comma separates an old and a new one.");
+            $"{setting} {problem}. Generate one with 'raftactors secret'. A comma separates an old and a new one.");
     }
 
     public bool IsString() => true;

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(args);
 
-// The data does not depend on the secret, so each run may have another.
+// This application's data does not depend on the secret, so each run may have another.
 IResourceBuilder<ParameterResource> secret =
     builder.AddParameter("secret", builder.Configuration["Raft:Secret"] ?? RandomNumberGenerator.GetHexString(64), secret: true);
 

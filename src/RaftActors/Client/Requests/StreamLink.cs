@@ -37,6 +37,9 @@ internal sealed class StreamLink : StreamContext
     /// <summary>Called when the member's journal holds a history of its stream, at a start or after the founding. It does not block.</summary>
     public Action? OnHasData { get; init; }
 
+    /// <summary>True if the member's journal already held a history of its stream when this process started the member.</summary>
+    public bool HadDataAtStart { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>
     /// A function that compares the member's replayed log with what the backup folder has recorded of it. It does not block. The property
     /// is null on a node without backups.

@@ -28,6 +28,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWa
         CompareWithConfiguration();
         if (core.Founding is not null && !node.Link.Gate.HasRun && !node.Link.Status.IsImportDue)
         {
+            node.Link.HadDataAtStart = true;
             NoteUnusedFile();
         }
 
