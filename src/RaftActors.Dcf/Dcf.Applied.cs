@@ -87,8 +87,8 @@ public sealed partial class Dcf
 
     /// <summary>
     /// Resumes after a <see cref="DcfMissingLogException"/>: the application has the state of another node (<see cref="FetchStateAsync"/>,
-    /// or a copy made its own way), and gets the entries after it. The stream
-    /// is started again on this node.
+    /// or a copy made its own way), and gets the entries after it. It also resumes after a callback has thrown for an entry. The stream is
+    /// started again on this node.
     /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="applied">The last entry that is in the state.</param>

@@ -115,8 +115,8 @@ public sealed partial class Dcf
         StreamId id = place.Stream;
         LogIndex? applied = _applied.TryGetValue(id, out LogIndex index) ? index : null;
         DcfPosition position = new(applied);
-        DcfStreamObserver observer = new(id, _callbacks, position, waits: applied is not null);
         Func<StreamId, IStateMachine>? own = _options.StateMachine;
+        DcfStreamObserver observer = new(id, _callbacks, position) { AwaitsCheck = applied is not null && own is not null };
         DcfStreamRun run = new(
             new StreamDefinition
             {
@@ -136,7 +136,7 @@ public sealed partial class Dcf
         ImmutableInterlocked.Update(ref _runs, (all, added) => all.SetItem(added.Definition.Id, added), run);
         RaftStream stream = await streams.StartStreamAsync(run.Definition, cancellationToken).ConfigureAwait(false);
         await CheckAppliedAsync(stream, run, cancellationToken).ConfigureAwait(false);
-        observer.Begin();
+        observer.AwaitsCheck = false;
         _streams = _streams.SetItem(id, stream);
     }
 

@@ -48,7 +48,10 @@ public sealed partial class Dcf : IAsyncDisposable
     public IReadOnlyList<StreamId> Streams => [.. _streams.Keys.Order()];
 
     /// <summary>Registers the callback for committed writes of the leader.</summary>
-    /// <param name="callback">Called in log order, one call at a time per stream; exceptions are reported and swallowed.</param>
+    /// <param name="callback">
+    /// Called in log order, one call at a time per stream. If it throws, the stream stops on this node before that entry, and reports the
+    /// exception. The entry comes again after a restart or <see cref="ResumeAsync"/>.
+    /// </param>
     /// <exception cref="InvalidOperationException">The node is started already.</exception>
     public void RegisterAfterWriter(AfterWriter callback) => Register(() => _callbacks.AfterWriter = callback);
 
@@ -57,23 +60,24 @@ public sealed partial class Dcf : IAsyncDisposable
     public void RegisterConsensusNotify(ConsensusNotify callback) => Register(() => _callbacks.ConsensusNotify = callback);
 
     /// <summary>Registers the callback for the promotion and demotion of this node.</summary>
-    /// <inheritdoc cref="RegisterAfterWriter"/>
+    /// <param name="callback">Called one call at a time per stream. Its exceptions are only logged.</param>
+    /// <exception cref="InvalidOperationException">The node is started already.</exception>
     public void RegisterStatusNotify(StatusNotify callback) => Register(() => _callbacks.StatusNotify = callback);
 
     /// <summary>Registers the callback for a new leader.</summary>
-    /// <inheritdoc cref="RegisterAfterWriter"/>
+    /// <inheritdoc cref="RegisterStatusNotify"/>
     public void RegisterElectionNotify(ElectionNotify callback) => Register(() => _callbacks.ElectionNotify = callback);
 
     /// <summary>Registers the callback for messages of other nodes (<see cref="SendMsg"/>).</summary>
-    /// <inheritdoc cref="RegisterAfterWriter"/>
+    /// <inheritdoc cref="RegisterStatusNotify"/>
     public void RegisterMsgProc(MsgProc callback) => Register(() => _callbacks.MsgProc = callback);
 
     /// <summary>Registers the callback for what went wrong.</summary>
-    /// <inheritdoc cref="RegisterAfterWriter"/>
+    /// <inheritdoc cref="RegisterStatusNotify"/>
     public void RegisterExceptionReport(ExceptionReport callback) => Register(() => _callbacks.ExceptionReport = callback);
 
     /// <summary>Registers the callback for log lines.</summary>
-    /// <inheritdoc cref="RegisterAfterWriter"/>
+    /// <inheritdoc cref="RegisterStatusNotify"/>
     public void RegisterLogOutput(LogOutput callback) => Register(() => _callbacks.LogOutput = callback);
 
     /// <summary>Registers the callback that decrypts the password of the private key.</summary>

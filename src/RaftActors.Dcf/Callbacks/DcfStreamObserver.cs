@@ -1,28 +1,32 @@
+using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;
 
 /// <summary>Passes a stream's events to the callbacks registered for it. Of entries, those that the application does not have.</summary>
-internal sealed class DcfStreamObserver(StreamId stream, DcfCallbackTable callbacks, DcfPosition position, bool waits) : IStreamObserver
+internal sealed class DcfStreamObserver(StreamId stream, DcfCallbackTable callbacks, DcfPosition position) : IEntryReceiver
 {
-    private readonly Lock _gate = new();
-    private List<Action>? _early = waits ? [] : null;
+    private volatile bool _awaitsCheck;
 
-    public void OnLeaderWriteCompleted(CommittedEntry entry)
+    /// <summary>
+    /// True while the start has yet to compare the application's applied index with the snapshot of a custom state machine. Entries are
+    /// already applied then, and none may reach the application if the start is going to be refused.
+    /// </summary>
+    public bool AwaitsCheck { get => _awaitsCheck; set => _awaitsCheck = value; }
+
+    public void OnBeginBehind(LogIndex index)
     {
-        if (position.TryGive(entry.Index) && callbacks.AfterWriter is { } callback)
+        if (AwaitsCheck && position.Given is { } given && given < index)
         {
-            Pass(() => callback(stream, entry.Index, entry.Data, entry.Key, 0));
+            throw new DcfMissingLogException(stream, given.Next, index);
         }
     }
 
-    public void OnFollowerCommitted(CommittedEntry entry)
-    {
-        if (position.TryGive(entry.Index) && callbacks.ConsensusNotify is { } callback)
-        {
-            Pass(() => callback(stream, entry.Index, entry.Data, entry.Key));
-        }
-    }
+    public void OnLeaderWriteCompleted(CommittedEntry entry) =>
+        Give(entry.Index, callbacks.AfterWriter, written => written(stream, entry.Index, entry.Data, entry.Key, 0));
+
+    public void OnFollowerCommitted(CommittedEntry entry) =>
+        Give(entry.Index, callbacks.ConsensusNotify, notify => notify(stream, entry.Index, entry.Data, entry.Key));
 
     public void OnLeaderStart(Term term) => Call(callbacks.StatusNotify, notify => notify(stream, Role.Leader));
 
@@ -34,26 +38,23 @@ internal sealed class DcfStreamObserver(StreamId stream, DcfCallbackTable callba
 
     public void OnException(Exception e) => Call(callbacks.ExceptionReport, report => report(stream, e));
 
-    /// <summary>The application's applied index fits the log: what came meanwhile goes out, and the rest as it comes.</summary>
-    public void Begin()
+    private void Give<T>(LogIndex index, T? callback, Action<T> call)
+        where T : Delegate
     {
-        lock (_gate)
+        // The entry counts as given during the callback, which may release it.
+        if (!position.TryGive(index))
         {
-            List<Action> early = _early ?? [];
-            _early = null;
-            foreach (Action call in early)
-            {
-                try
-                {
-                    callbacks.PrepareThread();
-                    call();
-                }
-                catch (Exception e)
-                {
-                    // As the runtime does with an observer that throws: reported, and the next one comes.
-                    callbacks.ExceptionReport?.Invoke(stream, e);
-                }
-            }
+            return;
+        }
+
+        try
+        {
+            Call(callback, call);
+        }
+        catch
+        {
+            position.TakeBack(index);
+            throw;
         }
     }
 
@@ -64,30 +65,6 @@ internal sealed class DcfStreamObserver(StreamId stream, DcfCallbackTable callba
         {
             callbacks.PrepareThread();
             call(callback);
-        }
-    }
-
-    private void Pass(Action call)
-    {
-        if (!waits)
-        {
-            callbacks.PrepareThread();
-            call();
-            return;
-        }
-
-        // Entered by the stream's one actor, and once by the start: it waits for nothing but the callbacks that came before.
-        lock (_gate)
-        {
-            if (_early is { } early)
-            {
-                early.Add(call);
-            }
-            else
-            {
-                callbacks.PrepareThread();
-                call();
-            }
         }
     }
 }

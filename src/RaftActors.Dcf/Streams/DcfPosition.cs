@@ -52,6 +52,16 @@ internal sealed class DcfPosition(LogIndex? applied)
         }
     }
 
+    /// <summary>The callback for the entry that was given last has thrown, so the application needs it again, whatever it said.</summary>
+    public void TakeBack(LogIndex index)
+    {
+        lock (_gate)
+        {
+            _given = index.Previous;
+            _released = LogIndex.Min(_released, index.Previous);
+        }
+    }
+
     /// <summary>The application's state is as if it had been given everything up to here.</summary>
     public void GoTo(LogIndex index)
     {

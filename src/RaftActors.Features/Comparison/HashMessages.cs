@@ -37,6 +37,12 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
     /// <summary>The member's hash comes from a replay that has proved unreliable, so it confirms and outvotes nobody.</summary>
     public bool IsInDoubt { get; init; }
 
+    /// <summary>
+    /// The member serves nothing until a majority agrees with it, because it was outvoted before or has just restarted with new code. So it
+    /// disputes no state that is served. Never from releases up to 0.7.0.
+    /// </summary>
+    public bool Yields { get; init; }
+
     /// <summary>A hash of the simple name of the state machine's class; 0 from release 0.4.0.</summary>
     public uint Class { get; init; }
 
@@ -72,8 +78,9 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
 
     public override MessageFields Encode()
     {
-        long[] added = IsInDoubt || Class != 0 || Code != 0
-            ? [IsInDoubt ? 1 : 0, Class, (long)Code, (long)Layout, IsOfOutcomes ? 1 : 0, (long)Source]
+        long[] flags = Yields ? [1] : [];
+        long[] added = IsInDoubt || Class != 0 || Code != 0 || Yields
+            ? [IsInDoubt ? 1 : 0, Class, (long)Code, (long)Layout, IsOfOutcomes ? 1 : 0, (long)Source, .. flags]
             : [];
         return new(6, [Index.Value, (long)Hash, Basis, Cost.Ticks, .. added], SqliteVersions);
     }
@@ -110,6 +117,7 @@ internal static class HashMessages
                 Layout = n.Length > 7 ? (ulong)n[7] : 0,
                 IsOfOutcomes = n.Length > 8 && n[8] == 1,
                 Source = n.Length > 9 ? (ulong)n[9] : 0,
+                Yields = n.Length > 10 && n[10] == 1,
                 SqliteVersions = fields.Text,
             },
         (7, [>= 0, _, _, ..] n) => new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text)

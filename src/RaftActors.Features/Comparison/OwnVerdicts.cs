@@ -8,7 +8,8 @@ namespace RaftActors.Features.Comparison;
 /// A divergence is stored. A member that starts with one applies the log, but serves nothing until a comparison agrees with it or it is
 /// rebuilt. The record is then deleted, and the node restarts as an ordinary member. A replay that misses its checkpoint is stored in
 /// the same way, and is also lifted by a later replay that reaches it, as after a rollback. If the same code misses it, there is
-/// nothing to roll back: the member serves, and its replays are not held against it any more, whatever the build.
+/// nothing to roll back: the member serves, and its replays are not held against it any more, whatever the build. A dispute
+/// without a majority is stored as well, because the member must not lead writes again after a restart.
 /// </remarks>
 internal sealed class OwnVerdicts : Feature
 {
@@ -39,6 +40,15 @@ internal sealed class OwnVerdicts : Feature
     public bool HasDiverged => _verdict is { IsDoubt: true };
 
     public bool HasMissedCheckpoint => _verdict is { Finding: Finding.NotReached };
+
+    /// <summary>True from a comparison in which the states differed without a majority, until one has found a majority.</summary>
+    public bool LacksMajority { get; private set; }
+
+    /// <inheritdoc cref="HashReport.Yields"/>
+    public bool Yields => HasDiverged || _member.Get<ReplayCheck>() is { IsPending: true, HasCodeChanged: true };
+
+    /// <summary>False if no comparison could end a dispute: this build has no hash, or no other member has a state.</summary>
+    private bool IsCompared => _member.Machine.IsComparable && _member.Peers.WithState.Any(id => id != _member.Self);
 
     /// <summary>Whether this report of its own must not count.</summary>
     public bool Doubts(HashReport report) => HasMissedCheckpoint || (report.IsOfOutcomes && _verdict is { Finding: Finding.NotRepeatable });
@@ -74,13 +84,18 @@ internal sealed class OwnVerdicts : Feature
             case VerdictWritten written:
                 OnWritten(written);
                 break;
+            case RoleChanged or MembershipChanged when LacksMajority:
+                ReviewDispute();
+                break;
         }
     }
 
     public void OnRebuilt()
     {
         _reported.Clear();
-        _verdict = null;
+
+        // The copied state need not be a majority's.
+        _verdict = _verdict is { Finding: Finding.Disputed } ? _verdict : null;
         Store();
     }
 
@@ -126,10 +141,34 @@ internal sealed class OwnVerdicts : Feature
     private void OnNotRepeatable(StoredVerdict found)
     {
         _verdict = found with { Finding = Finding.NotRepeatable };
+        LacksMajority = false;
         Dispute($"{found.Hashes}, although code and runtime were the same. The state is changed outside of Apply, as by a query or "
             + "OnLeaderStart, or Apply depends on something besides the log, such as a setting, a clock or a database of its own. "
             + "Replays are no longer checked. If that is intended, set state-check-interval = 0. Otherwise fix it, and raise "
             + "history-revision");
+    }
+
+    private void OnNoMajority(LogIndex index, string hashes)
+    {
+        LacksMajority = true;
+        Dispute($"the members' states differ at index {index}, and no majority agrees ({hashes}). Start any voter that is down. Otherwise "
+            + "transfer leadership to a member that you trust and run 'raftactors rebuild' on the others, or deploy a build whose Apply "
+            + "and StateHash are deterministic");
+    }
+
+    /// <summary>Asks for a comparison at once, because a new leader may not know of the dispute, or it may be settled.</summary>
+    private void ReviewDispute()
+    {
+        if (!IsCompared)
+        {
+            EndDispute();
+            _verdict = _verdict is { Finding: Finding.Disputed } ? null : _verdict;
+            Store();
+        }
+        else if (!_member.Raft.Leader.IsNone)
+        {
+            _member.Peers.Send(_member.Raft.Leader, HashReport.Request);
+        }
     }
 
     private void Dispute(string why)
@@ -141,7 +180,7 @@ internal sealed class OwnVerdicts : Feature
             ComparisonLogLines.Disputed(_member, why);
         }
 
-        _member.Emit(new ShowDispute(why));
+        _member.Emit(new ShowDispute(why, LacksMajority));
     }
 
     private void EndDispute()
@@ -152,7 +191,8 @@ internal sealed class OwnVerdicts : Feature
             _member.AskMachine(new DisputeChanged(false));
         }
 
-        _member.Emit(new ShowDispute(null));
+        LacksMajority = false;
+        _member.Emit(new ShowDispute(null, LacksMajority));
     }
 
     private void Start(VerdictRecovered start)
@@ -170,6 +210,11 @@ internal sealed class OwnVerdicts : Feature
         if (verdict.Finding == Finding.NotRepeatable)
         {
             OnNotRepeatable(verdict);
+        }
+        else if (verdict.Finding == Finding.Disputed)
+        {
+            OnNoMajority(verdict.Index, verdict.Hashes);
+            ReviewDispute();
         }
 
         if (!verdict.IsDoubt)
@@ -218,11 +263,12 @@ internal sealed class OwnVerdicts : Feature
                 Stop(verdict);
                 break;
             case Agreement.Disputed:
-                Dispute($"the members' states differ at index {verdict.Index}, and no majority agrees. "
-                    + $"Check that Apply and StateHash are deterministic ({verdict.Hashes})");
+                OnNoMajority(verdict.Index, verdict.Hashes);
 
-                // No restart could reach a state that is not deterministic, and the members are meant to keep serving.
-                _verdict = _verdict is { Finding: Finding.Reached } && !_member.Get<ReplayCheck>().IsPending ? null : _verdict;
+                // The record replaces the checkpoint: no restart could reach a state that is not deterministic, and reads are to go on.
+                _verdict = Yields || _verdict is { Finding: Finding.Disputed }
+                    ? _verdict
+                    : Record(verdict.Index, verdict.Hashes) with { Finding = Finding.Disputed };
                 Store();
                 break;
         }

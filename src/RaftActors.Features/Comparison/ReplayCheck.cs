@@ -67,7 +67,7 @@ internal sealed class ReplayCheck : Feature
         _expected = stored is { Finding: Finding.Reached } ? stored.Checkpoint : null;
 
         // A state on disk has a checkpoint only while it has yet to move there.
-        _awaitsVerdict = stored is not { Finding: not Finding.Reached } && _member.Machine.IsComparable
+        _awaitsVerdict = stored is null or { Finding: Finding.Reached or Finding.Disputed } && _member.Machine.IsComparable
             && _member.Options.StateCheckInterval > TimeSpan.Zero && _member.Raft.LastEntry.Index > LogIndex.Zero && HasOtherVoter
             && _member.Peers.WithState.Contains(_member.Self)
             && (_expected is not null || (LeaderReadsRequests(_member) && !_member.Conditions.IsOnDisk));

@@ -33,6 +33,9 @@ internal sealed class StateComparison : Feature
 
     private bool IsOn => _member.Leads && _member.Machine.IsComparable && Interval > TimeSpan.Zero;
 
+    /// <summary>Writes wait for a comparison that finds a majority, so the stream does not count as idle.</summary>
+    private bool IsDisputed => _member.Get<OwnVerdicts>().LacksMajority;
+
     public override void Handle(IFeatureInput input)
     {
         switch (input)
@@ -75,6 +78,7 @@ internal sealed class StateComparison : Feature
     private HashReport Own(StateHashed hashed) => hashed.Report with
     {
         IsInDoubt = _member.Get<OwnVerdicts>().Doubts(hashed.Report),
+        Yields = _member.Get<OwnVerdicts>().Yields,
         Source = _member.Get<ReplayCheck>().HasCodeChanged || _member.Get<OwnVerdicts>().HasDiverged ? 0 : hashed.Report.Source,
         Checkpoint = null,
     };
@@ -114,7 +118,7 @@ internal sealed class StateComparison : Feature
     private void OnPeerSeen(NodeId peer)
     {
         _attemptsLeft = MaxAttempts;
-        if ((_suspects.Remove(peer) || _waiting.Contains(peer) || _waiting.Contains(_member.Self)) && IsOn)
+        if ((_suspects.Remove(peer) || _waiting.Contains(peer) || _waiting.Contains(_member.Self) || IsDisputed) && IsOn)
         {
             Begin();
         }
@@ -134,7 +138,7 @@ internal sealed class StateComparison : Feature
             Judge(last, isFinal: true);
         }
 
-        if (last?.Index != _member.Raft.LastEntry.Index)
+        if (last?.Index != _member.Raft.LastEntry.Index || IsDisputed)
         {
             _attemptsLeft = MaxAttempts;
         }

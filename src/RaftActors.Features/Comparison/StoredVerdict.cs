@@ -17,6 +17,9 @@ internal enum Finding : byte
 
     /// <summary>The same code has given other results, so its replays prove nothing until the revision changes.</summary>
     NotRepeatable = 3,
+
+    /// <summary>The members' states differ, and no majority agrees. Release 0.7.0 ignores such a record.</summary>
+    Disputed = 4,
 }
 
 /// <summary>The one record that a member keeps about its state: that it has diverged, or what a replay has to reach.</summary>
@@ -43,7 +46,7 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
     /// <summary>The <c>history-revision</c> under which it was found.</summary>
     public int Revision { get; init; }
 
-    /// <summary>Null only for <see cref="Finding.Outvoted"/>.</summary>
+    /// <summary>Null only for <see cref="Finding.Outvoted"/> and <see cref="Finding.Disputed"/>.</summary>
     public Checkpoint? Checkpoint { get; init; }
 
     /// <summary>That of the checkpoint's entry.</summary>
@@ -71,13 +74,15 @@ internal sealed record StoredVerdict(ulong Incarnation, LogIndex Index, string H
             IsOfReplay = bytes[3] == 1,
             Revision = rest.Length < sizeof(int) ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest),
         };
-        return verdict.Finding == Finding.Outvoted ? verdict : verdict.WithCheckpoint(rest.ToArray(), isCostly: bytes[2] == 1);
+        return verdict.Finding is Finding.Outvoted or Finding.Disputed
+            ? verdict
+            : verdict.WithCheckpoint(rest.ToArray(), isCostly: bytes[2] == 1);
     }
 
     /// <summary>Whether it says anything about a member that has just started.</summary>
     public bool Concerns(FeatureContext member) =>
         Incarnation == member.Raft.Incarnation && Revision == member.Options.HistoryRevision
-        && (Finding is Finding.Outvoted or Finding.NotRepeatable
+        && (Finding is Finding.Outvoted or Finding.NotRepeatable or Finding.Disputed
             || (Index >= member.Raft.AppliedIndex && member.Raft.TermAt(Index) == Term));
 
     public byte[] Encode()

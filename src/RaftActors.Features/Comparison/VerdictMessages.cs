@@ -16,8 +16,10 @@ internal sealed record VerdictWritten(string? Failure) : IFeatureInput;
 /// <summary>Serve nothing from this state and do not save it, but keep applying, so that it can be compared.</summary>
 internal sealed record DoubtState(string Reason) : FeatureEffect;
 
-/// <summary>Show in the status that the states differ and no majority agrees; null when they agree again.</summary>
-internal sealed record ShowDispute(string? Reason) : FeatureEffect;
+/// <summary>Show in the status that this member's state is disputed.</summary>
+/// <param name="Reason">Null when it no longer is.</param>
+/// <param name="LacksMajority">The members' states differ, and no majority agrees. Otherwise only its replays are unreliable.</param>
+internal sealed record ShowDispute(string? Reason, bool LacksMajority) : FeatureEffect;
 
 /// <summary>This member has become disputed, or is no longer.</summary>
 internal sealed record DisputeChanged(bool IsDisputed) : MachineRequest

@@ -63,11 +63,11 @@ internal sealed class FailedCommand : Feature
     }
 
     /// <summary>The decision is committed.</summary>
-    public void Resume(string reason)
+    public void Resume(SkippedEntry skipped)
     {
         Unpause();
         Current = null;
-        _member.AskMachine(new EndPause(IsSkipped: true, reason));
+        _member.AskMachine(new EndPause(IsSkipped: true, skipped.Failure!) { WasRejected = skipped.WasRejected });
     }
 
     public EntryOutcome OutcomeOf(LogIndex entry)

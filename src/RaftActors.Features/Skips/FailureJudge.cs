@@ -166,9 +166,18 @@ internal sealed class FailureJudge : Feature
         if (IsOpen && !IsAppliedByVoter() && IsUnacknowledged() && HasFailedOnQuorum())
         {
             _late.UnionWith(_poll.Silent);
-            _member.Append(this, (LogRules.Skip(_case!.Entry) with { Failure = _case.Reason }).ToEntry());
+            LogRules decision = LogRules.Skip(_case!.Entry) with { Failure = _case.Reason };
+            if (_member.Rules.Applied.Format >= LogRules.SeededFormat && IsRejectedSomewhere(_case))
+            {
+                decision = decision with { Format = SkippedEntry.FormatOfRejected };
+            }
+
+            _member.Append(this, decision.ToEntry());
         }
     }
+
+    private bool IsRejectedSomewhere(CommandThrew failure) =>
+        failure != _own.Current || _poll.Reports.Values.Any(report => report.Outcome == EntryOutcome.Rejected);
 
     private void Announce(Undecided verdict)
     {

@@ -23,6 +23,9 @@ internal sealed record EndPause(bool IsSkipped, string Reason) : MachineRequest
     /// <summary>It is not skipped, because another member has applied it.</summary>
     public bool IsAppliedElsewhere { get; init; }
 
+    /// <inheritdoc cref="SkippedEntry.WasRejected"/>
+    public bool WasRejected { get; init; }
+
     public override void Run(AppliedState state) => state.Machine.EndPause(this);
 }
 

@@ -107,7 +107,7 @@ internal sealed class SkippedEntries : Feature
         if (isCommitted)
         {
             _late.RemoveAll(late => late.Added.Failure is not null && late.Added.Skipped[0] == entry);
-            _failed.Resume(decision.Entry.Failure!);
+            _failed.Resume(decision.Entry);
         }
     }
 

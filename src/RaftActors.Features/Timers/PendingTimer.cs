@@ -5,7 +5,7 @@ namespace RaftActors.Features.Timers;
 
 /// <summary>A timer in the <see cref="TimerTable"/>.</summary>
 /// <param name="Id">Rises with each timer that is scheduled.</param>
-/// <param name="Due">UTC ticks; not negative.</param>
+/// <param name="Due">UTC ticks, not negative; or <see cref="Failed"/>.</param>
 /// <param name="Key">The application's name for it.</param>
 /// <param name="Command">What it fires.</param>
 /// <param name="Fallback">
@@ -14,6 +14,9 @@ namespace RaftActors.Features.Timers;
 /// </param>
 internal sealed record PendingTimer(long Id, long Due, string Key, byte[] Command, byte[]? Fallback = null)
 {
+    /// <summary>The due time of a timer whose command has thrown. It is stored, and no date reaches it.</summary>
+    public const long Failed = long.MaxValue - 1;
+
     private const int Overhead = 64;
 
     public int Size => Overhead + Encoding.UTF8.GetByteCount(Key) + Command.Length;

@@ -10,10 +10,21 @@ internal sealed record TimersChanged(long? NextDue, bool IsFull) : IFeatureInput
 /// <summary>Which timers are due at this time, in UTC ticks?</summary>
 internal sealed record CollectTimers(long Now) : MachineRequest
 {
+    /// <inheritdoc cref="TimerRetries.DueBefore"/>
+    public long? RetriesBefore { get; init; }
+
     public override void Run(AppliedState state)
     {
         string? whyWithheld = null;
         List<byte[]> entries = state.Machine.HasFailed ? [] : state.Machine.CollectTimers(Now, long.MaxValue, out whyWithheld);
+
+        // Retries only fill a batch that has room, because they may throw again and must not hold up the due timers.
+        long room = state.Options.MaxBatchBytes - entries.Sum(entry => (long)entry.Length);
+        if (RetriesBefore is { } before && !state.Machine.HasFailed && 2 * room >= state.Options.MaxBatchBytes)
+        {
+            entries.AddRange(state.Tables!.Get<TimerTable>().CollectFailed(before, state.Options.MaxBatchEntries - entries.Count, room));
+        }
+
         state.Post(new TimersCollected(entries, whyWithheld));
     }
 }

@@ -9,6 +9,9 @@ internal abstract class TimerStorage
 
     public ulong Digest { get; set; }
 
+    /// <summary>How many timers have the due time <see cref="PendingTimer.Failed"/>.</summary>
+    public long FailedCount { get; set; }
+
     /// <summary>Null without timers.</summary>
     public abstract TimerOrder? Earliest { get; }
 

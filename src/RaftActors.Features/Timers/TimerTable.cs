@@ -7,10 +7,13 @@ namespace RaftActors.Features.Timers;
 /// <summary>The pending timers of a stream, in the order in which they fire.</summary>
 /// <remarks>
 /// Stored after the <see cref="TimeTable"/> as: last id 8, count 4, then for each timer: id 8, due 8, key, command
-/// (<see cref="TableFormat"/>). For a state on disk, see <see cref="TimersOnDisk"/>.
+/// (<see cref="TableFormat"/>). For a state on disk, see <see cref="TimersOnDisk"/>. A timer whose command has thrown is stored like any
+/// other, with the due time <see cref="PendingTimer.Failed"/>.
 /// </remarks>
 internal sealed class TimerTable : FeatureTable
 {
+    private const int MaxKeysShown = 3;
+
     // In memory, the timers that may stand in the way of a snapshot: some by key, and a range of ids that nobody has checked.
     private readonly HashSet<string> _suspects = new(StringComparer.Ordinal);
     private (long After, long UpTo) _unchecked;
@@ -18,6 +21,8 @@ internal sealed class TimerTable : FeatureTable
     private TimerStorage _timers = new TimersInMemory();
     private WithheldTimers _withheld = new();
     private TimersChanged _published = new(null, IsFull: false);
+    private FailedTimersChanged _publishedFailed = FailedTimersChanged.None;
+    private bool _haveFailedChanged;
 
     public override EnvelopeKind Kind => EnvelopeKind.Timer;
 
@@ -28,6 +33,17 @@ internal sealed class TimerTable : FeatureTable
     public long LastId => _timers.LastId;
 
     public bool IsOnDisk => _timers is TimersOnDisk;
+
+    /// <summary>
+    /// The ID under which the first timer was kept whose command this instance has seen throw; the highest number if there is none. Failed
+    /// timers with a lower ID have not run here. It is not replicated.
+    /// </summary>
+    public long FirstThrownHere { get; private set; } = long.MaxValue;
+
+    /// <summary>The last entry in which this instance has rejected a timer's command. It is not replicated.</summary>
+    public LogIndex LastRejected { get; set; }
+
+    private IEnumerable<PendingTimer> Failed => _timers.Due(PendingTimer.Failed, new TimerOrder(PendingTimer.Failed, 0));
 
     public bool Contains(string key) => _timers.Find(key) is not null;
 
@@ -52,6 +68,19 @@ internal sealed class TimerTable : FeatureTable
         }
     }
 
+    /// <summary>
+    /// Puts back a timer that was admitted, and whose command has thrown. It gets the entry's command, which is the same on all members
+    /// and readable after a rollback. Its new ID makes further copies of that entry obsolete.
+    /// </summary>
+    public void KeepFailed(in CommandEnvelope fired, bool hasThrownHere)
+    {
+        Add(new PendingTimer(++_timers.LastId, PendingTimer.Failed, fired.Key, fired.Command.ToArray()));
+        if (hasThrownHere)
+        {
+            FirstThrownHere = Math.Min(FirstThrownHere, LastId);
+        }
+    }
+
     public void Cancel(string key)
     {
         if (_timers.Find(key) is var (order, size))
@@ -69,7 +98,8 @@ internal sealed class TimerTable : FeatureTable
             return new NotApplied.Obsolete();
         }
 
-        bool fires = order.Id == envelope.Number && order.Due <= time;
+        bool isRetry = order == new TimerOrder(PendingTimer.Failed, envelope.Number);
+        bool fires = isRetry || (order.Id == envelope.Number && order.Due <= time);
 #if RAFT_MUTANTS
         fires |= Protocol.Mutants.Active == Mutant.ReplacedTimerFires;
 #endif
@@ -84,18 +114,30 @@ internal sealed class TimerTable : FeatureTable
 
     public override void Publish(EffectQueue effects, FeatureOptions options)
     {
-        (long? nextDue, bool isFull) = (_timers.Earliest?.Due, _timers.Bytes >= options.TimerLimit(IsOnDisk));
+        long? nextDue = _timers.Earliest is { Due: not PendingTimer.Failed } earliest ? earliest.Due : null;
+        bool isFull = _timers.Bytes >= options.TimerLimit(IsOnDisk);
         if (nextDue != _published.NextDue || isFull != _published.IsFull)
         {
             effects.Post(_published = new TimersChanged(nextDue, isFull));
         }
+
+        if (_haveFailedChanged && DescribeFailed() is var failed && failed != _publishedFailed)
+        {
+            effects.Post(_publishedFailed = failed);
+        }
+
+        _haveFailedChanged = false;
     }
 
     /// <summary>The entries that fire the earliest due timers, without their stamps. The timers stay until these are applied.</summary>
     public List<byte[]> Collect(long now, int maxEntries, long maxBytes, long maxId = long.MaxValue) =>
         Batch(_timers.Due(now, default).Where(t => t.Id <= maxId), maxEntries, maxBytes);
 
-    /// <summary>The same with the commands that a judge gives, and without the timers that it withholds.</summary>
+    /// <summary>The entries that fire the failed timers with an ID below this one again, in the order in which they failed.</summary>
+    public List<byte[]> CollectFailed(long before, int maxEntries, long maxBytes) =>
+        Batch(Failed.TakeWhile(timer => timer.Id < before), maxEntries, maxBytes);
+
+    /// <summary>The entries of due timers, with the commands that a judge gives and without the timers that it withholds.</summary>
     public List<byte[]> Collect(
         long now,
         int maxEntries,
@@ -197,8 +239,26 @@ internal sealed class TimerTable : FeatureTable
         to.WriteBlock(timer.Command);
     }
 
+    private FailedTimersChanged DescribeFailed()
+    {
+        PendingTimer[] first = _timers.FailedCount == 0 ? [] : [.. Failed.Take(MaxKeysShown)];
+        string keys = string.Join(", ", first.Select(timer => $"'{timer.Key}'"));
+        long others = _timers.FailedCount - first.Length;
+        return new(first.FirstOrDefault()?.Id, others > 0 ? $"{keys} and {others} more" : keys, FirstThrownHere);
+    }
+
+    private void CountIfFailed(TimerOrder order, int change)
+    {
+        if (order.Due == PendingTimer.Failed)
+        {
+            _timers.FailedCount += change;
+            _haveFailedChanged = true;
+        }
+    }
+
     private void Use(TimerStorage timers)
     {
+        _haveFailedChanged = true;
         (_timers, _withheld, _unchecked) = (timers, new(), (timers.LastId, timers.LastId));
         _suspects.Clear();
     }
@@ -209,6 +269,7 @@ internal sealed class TimerTable : FeatureTable
         _timers.Bytes += timer.Size;
         _timers.Digest += TableFormat.DigestOf(timer.Key, timer.Id, timer.Due);
         _withheld.OnScheduled(timer.Order);
+        CountIfFailed(timer.Order, 1);
     }
 
     private void Remove(string key, TimerOrder order, int size)
@@ -216,6 +277,7 @@ internal sealed class TimerTable : FeatureTable
         _timers.Remove(key, order);
         _timers.Bytes -= size;
         _timers.Digest -= TableFormat.DigestOf(key, order.Id, order.Due);
+        CountIfFailed(order, -1);
         if (_suspects.Count > 0)
         {
             _suspects.Remove(key);

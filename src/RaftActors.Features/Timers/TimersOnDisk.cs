@@ -6,7 +6,8 @@ namespace RaftActors.Features.Timers;
 /// <summary>The timers of a state on disk. None is held in memory.</summary>
 /// <remarks>
 /// <see cref="RecordKeys.TimersByDue"/>, due, id: key, command, 1 if a fallback follows or else 0, fallback.
-/// <see cref="RecordKeys.TimersByKey"/>, key in UTF-8: due 8, id 8, size 8. <see cref="Summary.Timers"/>: last id, bytes, digest.
+/// <see cref="RecordKeys.TimersByKey"/>, key in UTF-8: due 8, id 8, size 8. <see cref="Summary.Timers"/>: last id, bytes, digest,
+/// and the number of failed timers unless it is 0.
 /// </remarks>
 internal sealed class TimersOnDisk : TimerStorage
 {
@@ -17,8 +18,9 @@ internal sealed class TimersOnDisk : TimerStorage
 
     public TimersOnDisk(IRecordStore records)
     {
-        (_records, _summary) = (records, new(records, Summary.Timers, 3));
+        (_records, _summary) = (records, new(records, Summary.Timers, 3, added: 1));
         (LastId, Bytes, Digest) = (_summary[0], _summary[1], (ulong)_summary[2]);
+        FailedCount = _summary[3];
     }
 
     /// <summary>Looked up only after the earliest timer was removed.</summary>
@@ -61,7 +63,7 @@ internal sealed class TimersOnDisk : TimerStorage
     public override IEnumerable<PendingTimer> Due(long now, TimerOrder from) =>
         _records.Range(KeyOf(from), KeyOf(new(now, long.MaxValue))).Select(record => Read(OrderIn(record.Key), record.Value));
 
-    public void Flush() => _summary.Write([LastId, Bytes, (long)Digest]);
+    public void Flush() => _summary.Write([LastId, Bytes, (long)Digest, FailedCount]);
 
     private static byte[] KeyOf(TimerOrder order) => RecordKeys.Of(RecordKeys.TimersByDue, order.Due, order.Id);
 

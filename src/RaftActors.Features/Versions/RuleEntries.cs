@@ -78,7 +78,7 @@ internal sealed class RuleEntries
         Limits.OnAppended(batch);
         if (rules is { Failure: not null })
         {
-            Failures.Add(batch.LastId, new(rules.Skipped[0], rules.Failure));
+            Failures.Add(batch.LastId, SkippedEntry.Of(rules));
         }
         else if (rules is not null)
         {

@@ -54,7 +54,9 @@ internal sealed class FaultRun<TCommand, TResult>(
         LocalClusterOptions options = schedule.ToOptions(_ => null!, null);
 
         // The log is not kept for a member that lags, so it has to install a snapshot. The user's snapshots may be large or slow.
-        Config own = "snapshot-reserved-for-peers = 0, snapshot-block-bytes = 512KiB, snapshot-timeout = 60s";
+        // Members that differ keep taking commands, because the comparison with a single instance explains the difference better.
+        Config own = "snapshot-reserved-for-peers = 0, snapshot-block-bytes = 512KiB, snapshot-timeout = 60s, "
+            + "read-only-when-disputed = off";
         using (_cluster = new(options with
         {
             StateMachine = null,

@@ -16,7 +16,7 @@ internal sealed record Finding(string What, string Advice, Exception? Cause = nu
     public const string TooLarge = "Split the command, or raise raft-actors.stream-defaults.max-entry-size in the settings.";
 
     public const string TimerThrows =
-        "No caller learns of that, and the timer is lost. Cancel a timer when its subject is gone, or reject its command.";
+        "No caller learns of that, and the timer waits for a fix. Cancel a timer when its subject is gone, or reject its command.";
 
     public const string Stops = "Callbacks, Save and Load must not throw, and a replay must give the same state.";
 

@@ -29,14 +29,21 @@ internal sealed partial class Callers(Cluster cluster, Clients clients)
         StreamStatus?[] unwell = [.. probed.Where(status => status?.Health != StreamHealth.Healthy)];
 
         // A deployment that a plan has left unfinished says nothing about the mistake or failure at hand.
-        bool isOnlyBlocked = Worst("ready") == HealthStatus.Degraded && unwell.Length > 0 && unwell.All(IsOnlyBlocked);
-        return (isOnlyBlocked ? HealthStatus.Healthy : Worst("ready"), Worst("live") != HealthStatus.Unhealthy, reason);
+        // Neither do the timers of an earlier step that throw in every build.
+        bool isOnlyBlocked = unwell.Any(IsOnlyBlocked) && unwell.All(s => IsOnlyBlocked(s) || NamesFailedTimers(s?.HealthReason));
+        bool hasOnlyFailedTimers = checks.Where(check => check.Status != HealthStatus.Healthy)
+            .SelectMany(check => (check.Description ?? string.Empty).Split("; "))
+            .All(part => NamesFailedTimers(part) || part.StartsWith("and ", StringComparison.Ordinal));
+        bool isUnrelated = Worst("ready") == HealthStatus.Degraded && (isOnlyBlocked || hasOnlyFailedTimers);
+        return (isUnrelated ? HealthStatus.Healthy : Worst("ready"), Worst("live") != HealthStatus.Unhealthy, reason);
 
         HealthStatus Worst(string tag) => checks.Where(check => check.Tags.Contains(tag)).Min(check => check.Status);
     }
 
     public static bool IsOnlyBlocked(StreamStatus? status) =>
         status?.HealthReason?.StartsWith("the deployment has not been finalized", StringComparison.Ordinal) == true;
+
+    public static bool NamesFailedTimers(string? reason) => reason?.Contains("timers have thrown", StringComparison.Ordinal) == true;
 
     /// <summary>Without a reserve of entries, a member that lags at all needs a snapshot. Its node is rightly unready meanwhile.</summary>
     public static bool IsFetchingAnotherStream(string healthReason, params string[] streams) =>

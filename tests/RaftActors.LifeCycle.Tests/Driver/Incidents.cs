@@ -79,6 +79,9 @@ internal sealed partial class Incidents
     /// <summary>A command may have stopped a stream until the operator skips it.</summary>
     public bool MayNeedSkip => Undecided.Any() || HasFatalCommand;
 
+    /// <summary>Such timers throw in every build, so the stream with this full name keeps them, and stays degraded.</summary>
+    public bool HasBadTimers(string? name) => name is not null && _withBadTimers.Contains(name);
+
     public void OnBadCommand(string name, bool isTimer) => (isTimer ? _withBadTimers : _withBadCommands).Add(IAppClient.FullNameOf(name));
 
     public void OnLeadersLost(IEnumerable<string> names) => _withoutLeader.UnionWith(names.Intersect(WithBadEntries));

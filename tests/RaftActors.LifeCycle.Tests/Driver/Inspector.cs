@@ -104,6 +104,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             {
                 IEnumerable<NodeId> voters = tenants.FirstOrDefault(t => t.Id == status.Stream)?.Nodes ?? all;
                 bool isWell = status.Health == StreamHealth.Healthy || (status.Health == StreamHealth.Degraded && outbox.IsAway)
+                    || (Callers.NamesFailedTimers(status.HealthReason) && cluster.Incidents.HasBadTimers(status.Name))
                     || (Callers.IsOnlyBlocked(status) && cluster.Nodes.Any(other => other.Build != node.Build));
                 if (!isWell || !status.IsReady || status.Membership.Members.Length != voters.Count()
                     || !voters.All(status.Membership.IsVoter))

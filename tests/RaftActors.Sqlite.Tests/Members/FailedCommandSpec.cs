@@ -29,16 +29,19 @@ public sealed class FailedCommandSpec
         cluster.BeginPropose(leader, bad);
         cluster.BeginPropose(leader, new Sell(10, Later: new Sell(100)));
 
-        AssertOutcome();
+        AssertOutcome(111);
+        Assert.Contains("are kept: '4000'", cluster.Status(leader).HealthReason);
         Assert.Equal([new Sold(1), new Sold(10), new Sold(100)], cluster.Events(leader));
         _fixed.UnionWith(cluster.Members);
         cluster.Running.ToList().ForEach(member => cluster.Crash(member));
         cluster.Members.ToList().ForEach(cluster.Restart);
-        AssertOutcome();
 
-        void AssertOutcome()
+        // The timer that threw was kept, and fires with the fix. The command that threw stays undone, and so does its timer.
+        AssertOutcome(4111);
+
+        void AssertOutcome(long total)
         {
-            AssertTotal(cluster, 111);
+            AssertTotal(cluster, total);
             Assert.Contains(reason, Assert.Throws<ProposalFailedException>(() => cluster.Propose(leader, bad)).Message);
         }
     }

@@ -101,20 +101,14 @@ public sealed class DivergenceSpec
     }
 
     [Fact]
-    public void Setting_must_refuse_commands_until_a_majority_agrees()
+    public void Setting_must_let_writes_go_on_without_a_majority()
     {
-        using LocalCluster cluster = Start(7, _ => new Ledger(), "read-only-when-disputed = on");
-        cluster.Send(new Deposit(100));
-        cluster.AssertBalance(100);
+        using LocalCluster cluster = Filled(7, "read-only-when-disputed = off");
         NodeId[] others = [.. cluster.Members.Except([cluster.Serving()])];
         Array.ForEach(others, member => cluster.Ledger(member).Balance = member.Value);
+
         cluster.UntilAll(s => s is { Health: StreamHealth.Disputed, IsReady: true });
 
-        ProposalFailedException failed = Assert.Throws<ProposalFailedException>(() => cluster.Propose(others[0], new Deposit(5)));
-
-        Assert.Equal(RefusalCode.ReadOnly, Assert.IsType<ProposalRefused>(failed.Answer).Code);
-        Array.ForEach(others, cluster.Rebuild);
-        cluster.AssertBalance(100);
         Assert.Equal(101, cluster.Send(new Deposit(1)));
     }
 

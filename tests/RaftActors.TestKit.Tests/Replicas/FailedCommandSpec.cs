@@ -128,7 +128,7 @@ public sealed class FailedCommandSpec
     }
 
     [Fact]
-    public void Timer_must_fail_once_and_a_key_must_keep_its_failure()
+    public void Timer_must_fail_once_in_a_process_and_a_key_must_keep_its_failure()
     {
         int runs = 0;
         Deploy(text => Buggy(text) is { } e && ++runs > 0 ? e : null, One);
@@ -137,13 +137,15 @@ public sealed class FailedCommandSpec
         cluster.Do(new Ring("b", new Ring("fired")));
         cluster.Pass(10);
         AssertFails(cluster, One, new IdempotentCommand("key", Bug));
+
+        // The counter is shared between the objects, so the check of each undo runs the command once more.
+        Assert.Equal(2 + 2, runs);
         cluster.RestartAll();
         AssertFails(cluster, Two, new IdempotentCommand("key", Bug));
+        cluster.Pass(10);
 
-        AssertTexts(cluster, "a", "b", "fired");
-
-        // The counter is shared between the objects, so the check of each of the two undos runs the command once more.
-        Assert.Equal(2 + 2, runs);
+        Assert.Equal(3 + 3, runs);
+        Assert.All(cluster.Members, member => Assert.Equal(["a", "b", "fired"], TillOf(cluster, member).Texts));
     }
 
     [Fact]

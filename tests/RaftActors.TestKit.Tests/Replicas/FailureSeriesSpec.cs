@@ -34,7 +34,7 @@ public sealed class FailureSeriesSpec
     {
         using LocalCluster cluster = Start(2, _ => new SavedTill(Buggy));
         NodeId leader = ScheduleBugs(cluster, 300);
-        while (cluster.Status(leader).Timers?.Count > 0)
+        while (cluster.Status(leader).Timers?.NextDue is not null)
         {
             TimeSpan sent = cluster.Now;
             cluster.Propose(leader, new Ring("good"));
@@ -74,7 +74,7 @@ public sealed class FailureSeriesSpec
         Array.ForEach(Array.ConvertAll(stopped, cluster.BeginStop), stop => cluster.Wait(stop));
         Array.ForEach(stopped, cluster.Restart);
 
-        cluster.UntilAll(status => status is { IsReady: true, Timers.Count: 0 });
+        cluster.UntilAll(status => status is { IsReady: true, Timers: { Count: 70, NextDue: null } });
         Assert.Equal(70, TextsOfAll(cluster).Length);
     }
 
@@ -147,7 +147,8 @@ public sealed class FailureSeriesSpec
 
     private static string[] TextsOfAll(LocalCluster cluster)
     {
-        cluster.UntilAll(status => status.Health == StreamHealth.Healthy);
+        cluster.UntilAll(status => status.Health == StreamHealth.Healthy
+            || status.HealthReason?.StartsWith("timers have thrown", StringComparison.Ordinal) == true);
         cluster.AssertAllAppliedEqual();
         Till first = cluster.TypedStateMachine<Till>(One);
         Assert.All(

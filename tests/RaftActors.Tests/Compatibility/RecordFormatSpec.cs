@@ -46,6 +46,21 @@ public sealed class RecordFormatSpec
     ];
 
     [Fact]
+    public void Failed_timer_must_be_written_as_frozen_and_counted_in_the_summary()
+    {
+        MemoryRecords records = new();
+        TableMember member = new(records);
+
+        member.Batch(() => member.Timers.KeepFailed(new CommandEnvelope(7, 0, EnvelopeKind.Timer, 0, "t", new byte[] { 0xAB }), false));
+
+        Assert.Equal("0174" + "01AB" + "00", ValueOf("06" + "7FFFFFFFFFFFFFFE" + "0000000000000001"));
+        Assert.Equal("FEFFFFFFFFFFFF7F" + One + "4200000000000000", ValueOf("0774"));
+        Assert.Equal(One, ValueOf("0203")[48..]);
+
+        string ValueOf(string key) => Convert.ToHexString(records.Get(Convert.FromHexString(key))!);
+    }
+
+    [Fact]
     public void Later_generations_of_keys_and_their_filters_must_be_written_as_frozen()
     {
         (string Key, string Value)[] frozen =

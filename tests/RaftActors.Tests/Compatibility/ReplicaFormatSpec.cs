@@ -8,6 +8,7 @@ using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Time;
+using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Members.Snapshots;
@@ -50,6 +51,10 @@ public sealed class ReplicaFormatSpec
         (new OutcomeReport(Seven, EntryOutcome.Failed, [3]) { WithholdsAll = true }, "0404" + Minus7 + N2 + N1 + N3),
         (new OutcomeReport(Seven, EntryOutcome.Failed, [2, 3]), "0405" + Minus7 + "0000000000000000" + N1 + N2 + N3),
         (new FailureVerdict(Seven, Undecided.AppliedElsewhere), "1002" + N7 + N2),
+        (new RetryPoll(3), "1801" + N3),
+        (new RetryReport(3, 7, 2, "a"), "1903" + N3 + N7 + N2 + "61"),
+        (new HashReport(Seven, 2, 2, TimeSpan.FromTicks(3)) { Class = 7, Yields = true },
+            "060B" + N7 + N2 + N2 + N3 + new string('0', 16) + N7 + new string('0', 64) + N1),
         (new HashPoll(Seven), "0501" + N7),
         (new HashReport(Seven, ulong.MaxValue, 2, TimeSpan.FromTicks(3)), "0604" + N7 + "FFFFFFFFFFFFFFFF" + N2 + N3),
         (new HashReport(Seven, 2, 2, TimeSpan.FromTicks(3)) { IsInDoubt = true, Class = 7, Code = 3, Layout = 2, IsOfOutcomes = true },
@@ -85,6 +90,18 @@ public sealed class ReplicaFormatSpec
             Assert.Equal(frozen, BodyOf(read));
             Assert.All(Enumerable.Range(0, 2 + (8 * body[1])), cut => Assert.False(ReplicaBody.TryDecode(body.AsMemory(0, cut), out _)));
         }
+    }
+
+    [Theory]
+    [InlineData("00", false)]
+    [InlineData("02", true)]
+    public void Decision_about_a_failed_command_must_say_whether_a_member_has_rejected_it(string format, bool wasRejected)
+    {
+        string frozen = "00000000" + format + "01000000" + N7 + "00000000" + "0000000000000000" + "00000000" + "01000000" + "61";
+
+        SkippedEntry skipped = SkippedEntry.Of(LogRules.Decode(Convert.FromHexString(frozen))!);
+
+        Assert.Equal(new SkippedEntry(Seven, "a") { WasRejected = wasRejected }, skipped);
     }
 
     // Two messages with one number could not both be read back.

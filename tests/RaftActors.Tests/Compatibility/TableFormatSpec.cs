@@ -124,6 +124,21 @@ public sealed class TableFormatSpec
     }
 
     [Fact]
+    public async Task Failed_timer_in_a_snapshot_must_stay_as_frozen()
+    {
+        const string Frozen = "0100000048000000" + "030000002C000000" + N7 + N1 + One + N1 + "FEFFFFFFFFFFFF7F" + "0174" + "01AB"
+            + "00000000" + "050000000C000000" + "0000000000000000" + "00000000";
+        StreamTables written = new();
+        written.Get<TimeTable>().Advance(7);
+        written.Get<TimerTable>().KeepFailed(new CommandEnvelope(7, 0, EnvelopeKind.Timer, 0, "t", new byte[] { 0xAB }), false);
+        StreamTables read = new();
+        read.Load(await SectionsAsync(Frozen), new LogIndex(400));
+
+        Assert.Equal(Frozen, Write(written));
+        Assert.Single(read.Get<TimerTable>().CollectFailed(long.MaxValue, 9, 999));
+    }
+
+    [Fact]
     public async Task Truncated_section_must_make_the_snapshot_unusable()
     {
         foreach (SnapshotSection section in await SectionsAsync(Snapshot))

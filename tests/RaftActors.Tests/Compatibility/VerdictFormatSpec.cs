@@ -20,6 +20,8 @@ public sealed class VerdictFormatSpec
         Assert.Equal(Frozen, verdict.Encode());
         Assert.Equal(verdict, StoredVerdict.Decode([.. Frozen, 1, 2]));
         Assert.Equal(verdict with { IsOfReplay = true }, StoredVerdict.Decode([1, 0, 0, 1, .. Frozen[4..]]));
+        Assert.Equal([1, 4, 0, 0, .. Frozen[4..]], (verdict with { Finding = Finding.Disputed }).Encode());
+        Assert.Equal(verdict with { Finding = Finding.Disputed }, StoredVerdict.Decode([1, 4, 0, 0, .. Frozen[4..]]));
     }
 
     [Fact]

@@ -1,7 +1,9 @@
 using Akka.Actor;
 using RaftActors.Features;
+using RaftActors.Features.Commands;
 using RaftActors.Features.Machines;
 using RaftActors.Features.Skips;
+using RaftActors.Features.Timers;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
@@ -70,12 +72,12 @@ internal sealed class CommandRunner(
         bool mayBeHalfChanged = isSkipped && machine is { Store: null, Typed.FailedIn: ApplyStage.Handling };
         if (mayBeHalfChanged)
         {
-            Rewind.Begin(() => ResumeAfterSkip(failure));
+            Rewind.Begin(() => ResumeAfterSkip(failure, end));
         }
         else
         {
             machine.Enter(machine.Mode.Skip());
-            ResumeAfterSkip(failure);
+            ResumeAfterSkip(failure, end);
         }
     }
 
@@ -223,7 +225,7 @@ internal sealed class CommandRunner(
     /// Continues after the pause at a command that threw: answers its client with the failure, and applies the entries after it. If the
     /// state machine has failed instead, the later runs are abandoned.
     /// </summary>
-    private void ResumeAfterSkip(CommandFailure failure)
+    private void ResumeAfterSkip(CommandFailure failure, EndPause end)
     {
         LogIndex before = machine.Applied;
         if (!machine.HasFailed)
@@ -231,9 +233,10 @@ internal sealed class CommandRunner(
             (ApplyRun run, SessionPass? pass, _) = failure;
             ApplyRun failed = run with { To = run.From };
             CommittedEntry entry = AdmitCommands(failed, asksSessions: false, ref pass, out _)!.First();
-            SkippedEntry skipped = new(entry.Index, failure.Reason);
+            SkippedEntry skipped = new(entry.Index, failure.Reason) { WasRejected = end.WasRejected };
             byte[] reply = EncodeSkipReply(skipped);
             machine.Typed!.Drop(entry, reply);
+            KeepTimer(entry, skipped, hasThrownHere: true);
             entry.Reply(reply);
             features.State.Rules.OnSkipped(skipped);
             features.State.Post(new CommandUndone(entry.Data, failure.Reason, failure.Cost + (context.Clock.Now - failure.DecidedAt)));
@@ -374,9 +377,9 @@ internal sealed class CommandRunner(
         {
             LogIndex index = skipped.Index;
             byte[] reply = EncodeSkipReply(skipped);
-            if (machine.Typed is { } typed && entries?.First == index)
+            if (machine.Typed is { } typed && entries?.First == index && typed.Skip(entries.First(), reply))
             {
-                typed.Skip(entries.First(), reply);
+                KeepTimer(entries.First(), skipped, hasThrownHere: false);
             }
 
             entries = entries?.Without(index, reply);
@@ -384,6 +387,15 @@ internal sealed class CommandRunner(
         }
 
         return entries;
+    }
+
+    /// <summary>Keeps the timer that has fired a skipped entry, if the command has thrown, so that the next build can fire it.</summary>
+    private void KeepTimer(in CommittedEntry entry, SkippedEntry skipped, bool hasThrownHere)
+    {
+        if (skipped.KeepsTimerUnder(features.Rules) && CommandEnvelope.TryRead(entry.Data) is { Kind: EnvelopeKind.Timer } fired)
+        {
+            features.State.Tables!.Get<TimerTable>().KeepFailed(fired, hasThrownHere);
+        }
     }
 
     /// <summary>
@@ -493,11 +505,17 @@ internal sealed class CommandRunner(
     }
 
     /// <summary>
-    /// Finishes a run that was applied: advances the applied index, stores the results in the sessions, tells the observer, and answers the
+    /// Finishes a run that was applied: tells the observer, advances the applied index, stores the results in the sessions, and answers the
     /// waiting clients.
     /// </summary>
     private void CompleteRun(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
     {
+        if (entries is not null && machine.Observer.OnApplied(entries, machine.Leadership.IsOwn(run.Batch)) is var (missed, cause))
+        {
+            StopAtMissed(missed, cause, run, pass);
+            return;
+        }
+
         // The first batch of an epoch also covers the indexes that the epoch skips.
         LogIndex first = run.From == run.Batch.FirstEntryIndex ? run.Batch.FirstIndex : run.From;
         Invariant.That(machine.Applied < run.From && first <= machine.Applied.Next, $"Entry {run.From} has followed {machine.Applied}.");
@@ -509,12 +527,7 @@ internal sealed class CommandRunner(
             sessions.Complete(pass, run, features.State.Tables);
         }
 
-        if (entries is not null)
-        {
-            machine.Observer.OnApplied(entries, machine.Leadership.IsOwn(run.Batch));
-            entries.IsAnswered = true;
-        }
-
+        entries?.IsAnswered = true;
         if (run.Waiters is not null)
         {
             features.State.PublishUrgent();
@@ -522,6 +535,21 @@ internal sealed class CommandRunner(
         }
 
         context.Self.Answers.Give(run, pass, context.Link.Gate.Clients);
+    }
+
+    /// <summary>
+    /// Stops the state machine at an entry for which an <see cref="IEntryReceiver"/> threw. The applied index stays before that entry, and
+    /// a stopped state is never saved, so the log keeps the entry for the next start.
+    /// </summary>
+    private void StopAtMissed(LogIndex entry, Exception cause, ApplyRun run, SessionPass? pass)
+    {
+        CompleteBefore(entry, run, pass);
+
+        // Any state machine but a forwarder has applied the whole run already.
+        bool isExact = machine.Instance is ILogForwarder;
+        _rolledBackTo = isExact ? entry.Previous : null;
+        ApplyRun suspect = run with { From = entry, To = entry };
+        machine.Fail($"applying the entries {entry} to {entry} failed in a callback", cause, suspect, isExact);
     }
 
     /// <summary>

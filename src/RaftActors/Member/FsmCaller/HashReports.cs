@@ -50,7 +50,7 @@ internal static class HashReports
             : [];
         ulong code = CodeOf(machine, state);
         bool isOfOutcomes = typed is { CanDigest: false };
-        ulong source = isOfOutcomes ? Hash($"{Sources.GetOrAdd(type, SourceOf)} {state.Traits.Version}") : 0;
+        ulong source = isOfOutcomes ? SourceOf(machine, state) : 0;
         BuildSchema? schema = typed is { CanDigest: true, OwnHash: null, Store: null } ? typed.Finalized.Schema : null;
         string sqlite = typed?.Store?.Machine is IStateInSqlite on ? $"{on.SqliteVersion} {on.PreviousSqlite}".TrimEnd() : string.Empty;
         return (hash, cost) =>
@@ -79,6 +79,9 @@ internal static class HashReports
 
     public static ulong CodeOf(IStateMachine machine, AppliedState state) =>
         Hash($"{Codes.GetOrAdd((machine as ITypedMachine)?.TypeInUse ?? machine.GetType(), BinariesOf)} {state.Traits.Version}");
+
+    public static ulong SourceOf(IStateMachine machine, AppliedState state) =>
+        Hash($"{Sources.GetOrAdd((machine as ITypedMachine)?.TypeInUse ?? machine.GetType(), SourceOf)} {state.Traits.Version}");
 
     private static ulong HashOf(BuildSchema schema) => Fnv.Hash(schema.Bytes.AsSpan());
 

@@ -67,7 +67,13 @@ internal sealed class MachineSnapshots(
         machine.Enter(machine.Mode.EndLoad());
         machine.Replays.OnLoaded(restore.Index, bytes);
         context.Node.Tell(new StateRestored(restore.Index, bytes));
-        machine.Call(m => (m as ILogForwarder)?.OnBeginBehind(restore.Index), "the application cannot continue after a snapshot");
+        machine.Call(Announce, "the application cannot continue after a snapshot");
+
+        void Announce(IStateMachine instance)
+        {
+            (instance as ILogForwarder)?.OnBeginBehind(restore.Index);
+            machine.Observer.OnBeginBehind(restore.Index);
+        }
     }
 
     private ISnapshotReport CaptureMemory(CaptureSnapshot capture)

@@ -114,9 +114,10 @@ internal interface ITypedMachine
     void Drop(in CommittedEntry entry, byte[] reply);
 
     /// <summary>
-    /// Records that an entry is left out, as the log demands: its timer does not fire again, and its idempotency key gets this reply.
+    /// Records that an entry is left out, as the log demands: its timer is removed, and its idempotency key gets this reply. Returns false
+    /// if the command would not have run anyway, as that of a cancelled timer.
     /// </summary>
-    void Skip(in CommittedEntry entry, byte[] reply);
+    bool Skip(in CommittedEntry entry, byte[] reply);
 
     /// <summary>
     /// Hashes the state and the runtime's tables, for a comparison between members. It uses the application's <c>StateHash</c>, the store's

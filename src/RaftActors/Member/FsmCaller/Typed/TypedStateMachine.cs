@@ -288,15 +288,15 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     }
 
     /// <summary>
-    /// Records a command that the log says to skip, without calling its handler. The tables still see it, so that its timer does not fire
-    /// again, and its idempotency key gets this reply.
+    /// Records a command that the log says to skip, without calling its handler. The tables still see it, so that its timer is removed,
+    /// and its idempotency key gets this reply. Returns true if they have admitted the command.
     /// </summary>
-    public void Skip(in CommittedEntry entry, byte[] reply)
+    public bool Skip(in CommittedEntry entry, byte[] reply)
     {
         Ineffective.Add(entry.Index);
         if (CommandEnvelope.TryRead(entry.Data) is not { Time: not null } envelope)
         {
-            return;
+            return false;
         }
 
         bool isAdmitted = EnvelopeRules.Admit(Tables, envelope, null) is null;
@@ -304,6 +304,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         {
             EnvelopeRules.Remember(Tables, envelope, reply);
         }
+
+        return isAdmitted;
     }
 
     /// <summary>
@@ -512,6 +514,10 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
         EnvelopeRules.Remember(Tables, envelope, reply);
         RecordOutcome(entry, reply, isStampOld: envelope.Time < Tables.Time, isOperatorChange);
+        if (envelope.Kind == EnvelopeKind.Timer && ObjectCodec.IsRejection(reply))
+        {
+            Tables.Get<TimerTable>().LastRejected = entry.Index;
+        }
     }
 
     /// <summary>

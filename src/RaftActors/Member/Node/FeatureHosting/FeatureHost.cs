@@ -8,6 +8,7 @@ using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Features.Skips;
+using RaftActors.Features.Timers;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
@@ -89,12 +90,13 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     /// <summary>
     /// The current values that the features need and that change without an input: the time, the date, whether the member is read-only, and
     /// whether its state is on disk. They go to the features with each input. The member counts as read-only if an operator has said so, it
-    /// is stopping, or the disks are full.
+    /// is stopping, the disks are full, or no majority agrees on the state.
     /// </summary>
     public Conditions Conditions => new(
         node.Now,
         environment.Clock.Date.UtcTicks,
-        IsReadOnly: node.Link.Status.IsReadOnly || node.Link.Gate.IsStopping || node.Core is { LacksDiskSpace: true },
+        IsReadOnly: node.Link.Status.IsReadOnly || node.Link.Gate.IsStopping || node.Core is { LacksDiskSpace: true }
+            || (ports.Applying.Dispute is not null && node.Link.Settings.ReadOnlyWhenDisputed),
         IsOnDisk: node.Link.Status.IsOnDisk);
 
     /// <summary>
@@ -161,6 +163,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         _publisher = new BuildPublisher(node, ports.Self, member, () => ports.Health.Read().Health, ports.Health.Serves, ports.Builds);
         KeyLimit keys = member.Get<KeyLimit>();
         ports.Health.Warnings = () => keys.WhyFilling(environment.Clock.Date.UtcTicks) ?? _publisher.WhyBlocked;
+        ports.Health.Timers = member.Get<TimerRetries>();
         _beforeStart.ForEach(Step);
         _beforeStart.Clear();
         Step(new ReplayBegins(stored, !node.Link.Status.HasReleasedNode, environment.Checkpoints));
@@ -388,7 +391,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                 ReplicaLogLines.Diverged(node.Log, node.Link.Id, node.Link.Self, doubt.Reason);
                 break;
             case ShowDispute dispute:
-                ports.Applying.Dispute = dispute.Reason;
+                ports.Applying.Dispute = dispute.LacksMajority ? dispute.Reason : null;
+                ports.Health.WhyNotRepeatable = dispute.LacksMajority ? null : dispute.Reason;
                 break;
             case ShowUncompared uncompared:
                 ports.Applying.WhyUncompared = uncompared.Reason;

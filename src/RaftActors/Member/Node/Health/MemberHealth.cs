@@ -1,3 +1,4 @@
+using RaftActors.Features.Timers;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Diagnostics.LogLines;
@@ -30,6 +31,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.Uncompared(),
         member => member.NotBackedUp(),
         member => member.RestoredWithOtherSqlite(),
+        member => member.FailedTimers(),
     ];
 
     private StreamHealth _logged = StreamHealth.Healthy;
@@ -53,6 +55,12 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     /// <summary>What the replicated features have to say about a member that serves; null for nothing.</summary>
     public Func<string?> Warnings { get; set; } = static () => null;
+
+    /// <summary>Knows which timers have thrown. Null until the node has started.</summary>
+    public TimerRetries? Timers { get; set; }
+
+    /// <summary>Set while the same code is known to replay this member's log differently. That stops neither reads nor writes.</summary>
+    public string? WhyNotRepeatable { get; set; }
 
     /// <summary>It has a leader, and applies what that has committed.</summary>
     public bool IsUpToDate => !node.Core.Leader.IsNone && _hasCaughtUp && !IsFarBehind && !HasStoppedApplying && HasJoinedLeader;
@@ -272,6 +280,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? RestoredWithOtherSqlite() => node.Link.Status.RestoreWarning is { } why ? (StreamHealth.Degraded, why) : null;
 
+    // It comes last, because it may last until the next deployment and must hide no other warning.
+    private Finding? FailedTimers() => Timers?.WhyFailed is { } why ? (StreamHealth.Degraded, why) : null;
+
     private Finding? InCopy() => node.Link.Definition switch
     {
         { IsInCopy: true, IsDeclared: true } => (StreamHealth.Degraded, CopyMarker.Reason),
@@ -283,9 +294,20 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? ConflictingHistory() => node.Core.DescribeConflicts(node.Now) is { } why ? (StreamHealth.Conflict, why) : null;
 
-    private Finding? DoubtfulState() => applying.Dispute is { } dispute ? (StreamHealth.Disputed, dispute)
-        : applying.SnapshotMismatch is { } mismatch ? (StreamHealth.SnapshotMismatch, mismatch)
-        : null;
+    private Finding? DoubtfulState()
+    {
+        if (applying.Dispute is { } dispute && node.Link.Settings.ReadOnlyWhenDisputed)
+        {
+            return (StreamHealth.Disputed, $"the stream takes no writes, because {dispute}");
+        }
+
+        if ((applying.Dispute ?? WhyNotRepeatable) is { } why)
+        {
+            return (StreamHealth.Disputed, why);
+        }
+
+        return applying.SnapshotMismatch is { } mismatch ? (StreamHealth.SnapshotMismatch, mismatch) : null;
+    }
 
     private Finding? UnreadableStorage() => node.Core.Fitness == Fitness.Impaired
         ? (StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")

@@ -408,7 +408,7 @@ internal sealed class Proposals(
 
         if (applying.Dispute is { } dispute && node.Link.Settings.ReadOnlyWhenDisputed && !IsAllowedReadOnly(proposal))
         {
-            return new ProposalRefused(RefusalCode.ReadOnly, $"read-only-when-disputed is on, and {dispute}");
+            return new ProposalRefused(RefusalCode.ReadOnly, $"the stream takes no writes, because {dispute}");
         }
 
         return gate?.WhyNot(proposal);
