@@ -38,6 +38,9 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     /// </summary>
     internal override bool RunsOnlySql => true;
 
+    /// <summary>Always false: a write that may draw random numbers brings its own seed, so that all other commands carry none.</summary>
+    internal override bool NeedsSeeds => false;
+
     /// <summary>Leaves the schema alone: the application creates and migrates that.</summary>
     /// <param name="previous">The version so far.</param>
     /// <param name="current">The version afterwards.</param>

@@ -48,6 +48,9 @@ internal sealed class FeatureContext : EffectQueue
 
     public IAnswerGate Answers { get; init; } = new AnswerGate();
 
+    /// <summary>Returns a fresh secret for the random numbers of an entry. The default of 0 means none.</summary>
+    public Func<UInt128> NewSeed { get; init; } = static () => 0;
+
     public ReplicaPeers Peers { get; }
 
     public List<Feature> Features { get; } = [];
@@ -79,6 +82,10 @@ internal sealed class FeatureContext : EffectQueue
 
         throw new InvalidOperationException($"{typeof(T).Name} has to be registered before the features that use it.");
     }
+
+    /// <summary>On the leader: the seed for a command that is appended now; 0 if it cannot draw, or a member may not read seeds.</summary>
+    public UInt128 SeedForCommand(bool isOperatorSql = false) =>
+        (Machine.NeedsSeeds || isOperatorSql) && Rules.AtEnd.Format >= LogRules.SeededFormat ? NewSeed() : 0;
 
     public void AskMachine(MachineRequest request) => Emit(new FeatureEffect.AskMachine(request));
 

@@ -38,6 +38,8 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
         _repairs = new Repairs(_sql, _offsets, _blobs, _snapshots);
     }
 
+    internal override bool NeedsSeeds => false;
+
     internal override string WhyNoSqlChanges =>
         "Its tables depend on each other. Use 'raftactors persistence replace' or 'raftactors persistence remove'.";
 

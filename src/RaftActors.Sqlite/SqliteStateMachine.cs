@@ -52,8 +52,14 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateIn
     /// <inheritdoc cref="IStateInSqlite.RunsOnlySql"/>
     internal virtual bool RunsOnlySql => false;
 
+    /// <inheritdoc cref="IStateInSqlite.NeedsSeeds"/>
+    internal virtual bool NeedsSeeds => true;
+
     /// <inheritdoc/>
     bool IStateInSqlite.RunsOnlySql => RunsOnlySql;
+
+    /// <inheritdoc/>
+    bool IStateInSqlite.NeedsSeeds => NeedsSeeds;
 
     /// <inheritdoc/>
     long IStateInSqlite.MaxCommandSteps => MaxCommandSteps;

@@ -1,6 +1,7 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
 using RaftActors.Disk;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
@@ -27,6 +28,9 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     private SafeFileHandle? _importing;
     private FilePurge? _purge;
     private bool _isInBatch;
+
+    // The seed for the command or raise that begins next; 0 for none.
+    private UInt128 _nextSeed;
 
     public SqliteStore(string directory, StateConnection connection, StoreOptions options)
     {
@@ -56,6 +60,8 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
     public bool HasRaiseUsedEntry => _open?.Session.HasUsedRandomness == true;
 
+    public bool HasRaiseCalledRandom => _open?.Session.HasCalledRandom == true;
+
     /// <summary>It serves operators' requests in its own format, and may forbid their SQL.</summary>
     public SqliteStateMachine? Machine { get; init; }
 
@@ -71,6 +77,8 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     public ViewPool? Views => Volatile.Read(ref _open)?.Views;
 
     public void UseFormat(byte format) => _open?.Session.Format = format;
+
+    public void UseSeed(UInt128 seed) => _nextSeed = seed;
 
     public void UseVersion(int version) => EffectiveVersion = version;
 
@@ -277,6 +285,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
                 open.OnRaiseBegins();
                 return true;
             });
+            UseSeed(RandomState.Fresh().Seed);
             BeginCommand(default, DateTimeOffset.UtcNow);
             using MemoryStream results = new();
             return SqlAnswer.Complete(Change(change, results), results);
@@ -335,7 +344,11 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
             open.OnRaiseBegins();
         }
 
-        open.Session.Begin(command.phase, command.id, command.now);
+        open.Session.Begin(command.phase, command.id, command.now, store._nextSeed);
+        store._nextSeed = 0;
+
+        // Each command of a RaftDatabase says for itself what its SQL means.
+        open.Session.CountsAsSqlite = open.Session.Format >= LogRules.SeededFormat && store.Machine is { RunsOnlySql: false };
         return true;
     });
 

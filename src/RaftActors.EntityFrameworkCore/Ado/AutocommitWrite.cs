@@ -74,8 +74,9 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     private ValueTask<Outcome> RunAsync(WriteClassifier.Result plan) => plan.Kind switch
     {
         // Start-up code writes under the lock, so that the next node's can wait for a commit that is still on its way.
-        WriteKind.Portable when client.Startup is null => SendAsync(plan.Schema),
-        WriteKind.Portable or WriteKind.NeedsDraft => RunUnderLockAsync(trial: null),
+        WriteKind.Portable when client.Startup is null => SendAsync(plan.Schema, seed: 0),
+        WriteKind.PortableWithSeed when client.Startup is null => SendAsync(plan.Schema, client.NewSeed()),
+        WriteKind.Portable or WriteKind.PortableWithSeed or WriteKind.NeedsDraft => RunUnderLockAsync(trial: null),
         _ => RunWithTrialAsync(),
     };
 
@@ -84,8 +85,8 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     /// schema on which it was classified, so that members refuse it on any other. The hash is left out while a member may run release
     /// 0.6.0, which would ignore it and apply what the others refuse.
     /// </summary>
-    private ValueTask<Outcome> SendAsync(ulong schema) =>
-        client.WriteAsync(client.HasCurrentVersion ? write with { FollowsSqlite = true, Schema = schema } : write, call);
+    private ValueTask<Outcome> SendAsync(ulong schema, UInt128 seed) =>
+        client.WriteAsync(client.HasCurrentVersion ? write with { FollowsSqlite = true, Schema = schema, Seed = seed } : write, call);
 
     /// <summary>
     /// Runs the write as a trial: on a private copy of the current state and without the write lock, so that a write which never ends holds
@@ -167,7 +168,7 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     /// </summary>
     private Attempt RunOn(Draft draft)
     {
-        draft.Begin(followsSqlite: client.HasCurrentVersion);
+        draft.Begin(followsSqlite: client.HasCurrentVersion, client.AllowsSeeds);
         Array.ForEach(write.Steps, step => draft.Adopt(connection.ClientState, step.Sql));
         Outcome outcome = (write with { FollowsSqlite = draft.FollowsSqlite }).RunOn(draft);
         if (outcome.Verdict == Verdict.Failed)

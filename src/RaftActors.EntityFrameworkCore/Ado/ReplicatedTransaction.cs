@@ -62,7 +62,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         lock (_draft.Gate)
         {
             _draft.CheckAccess();
-            _draft.Begin(followsSqlite: client.HasCurrentVersion);
+            _draft.Begin(followsSqlite: client.HasCurrentVersion, client.AllowsSeeds);
             _draft.Counters = connection.ClientState.Counters;
             _draft.IsUnlimited = hold.Kind == HoldKind.WithinMigration;
             _savepoints = new(new StateConnection { Session = _draft });

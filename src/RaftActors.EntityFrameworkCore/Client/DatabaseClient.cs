@@ -3,6 +3,7 @@ using Akka.Event;
 using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Scheduling;
 using RaftActors.Protocol;
 using RaftActors.Sqlite;
 using RaftActors.Sqlite.Clients;
@@ -26,6 +27,9 @@ internal sealed class DatabaseClient
     /// <summary>Wraps encoded requests as typed commands of the stream, and unwraps their results.</summary>
     private readonly ObjectCodec _codec;
 
+    /// <summary>The node's source of seeds, which is repeatable in a simulation.</summary>
+    private readonly RaftRandomness _randomness;
+
     /// <summary>
     /// True once <see cref="CloseAsync"/> was called because the member is about to stop. This node then no longer asks for the write lock.
     /// </summary>
@@ -39,6 +43,7 @@ internal sealed class DatabaseClient
     {
         _stream = stream;
         _codec = new((ExtendedActorSystem)system);
+        _randomness = RaftStreams.Get(system).Environment.Randomness;
         Log = Logging.GetLogger(system, typeof(DatabaseClient));
         Lock = new(this);
     }
@@ -76,6 +81,9 @@ internal sealed class DatabaseClient
     /// True if no member can run release 0.6.0 any more, so that writes may use <see cref="RaftDatabase.CurrentVersion"/> of the commands.
     /// </summary>
     public bool HasCurrentVersion => Link.Status.EffectiveVersion >= RaftDatabase.CurrentVersion;
+
+    /// <summary>True if no member can run release 0.7.0 any more, so that writes may carry seeds for their random numbers.</summary>
+    public bool AllowsSeeds => Link.Status.AllowsSeeds;
 
     /// <summary>
     /// The size limit of one write, in bytes. While a member may run release 0.6.0, which cannot take a write in parts, it is the size of
@@ -157,6 +165,9 @@ internal sealed class DatabaseClient
         Link.Gate.Submit(read);
         return read.Task;
     }
+
+    /// <summary>Returns a fresh seed for a write that goes straight to the log; 0 while a member may not read seeds.</summary>
+    public UInt128 NewSeed() => AllowsSeeds ? _randomness.NextSecret() : 0;
 
     /// <summary>
     /// True if a write is too large for one log entry, and so has to be sent as a commit in parts. A cheap upper bound spares most writes

@@ -19,10 +19,10 @@ internal sealed class WriteClassifier
 
     /// <summary>
     /// The cache of portable SQL: writes that are cheap and have the same result on every version of SQLite, and so can go straight to the
-    /// log. The key is a text and which of its parameters are of type REAL; the value is the hash of the schema on which that was found to
-    /// be portable.
+    /// log. The key is a text and which of its parameters are of type REAL; the value says whether it needs a seed, and on which schema
+    /// that was found.
     /// </summary>
-    private readonly ConcurrentDictionary<(string Sql, string Reals), ulong> _portable = new();
+    private readonly ConcurrentDictionary<(string Sql, string Reals), Result> _portable = new();
 
     /// <summary>
     /// The total length of the SQL that was added to the cache of classified writes since it was last cleared. The cache is cleared when
@@ -37,9 +37,9 @@ internal sealed class WriteClassifier
     /// </summary>
     public Result? TryClassify(Step[] steps, ViewPool? views)
     {
-        if (FindCached(steps) is { } schema)
+        if (FindCached(steps) is { } cached)
         {
-            return new(WriteKind.Portable, schema);
+            return cached;
         }
 
         return views?.TryRent() is { } view ? TryClassify(steps, view) : null;
@@ -88,20 +88,20 @@ internal sealed class WriteClassifier
     }
 
     /// <summary>
-    /// Returns the hash of the schema on which the cache knows all steps to be portable, that is safe to send straight to the log; null if
-    /// a step is not cached, or if they were cached for different schemas.
+    /// Returns the classification if the cache knows all steps to be portable, that is safe to send straight to the log; null if a step is
+    /// not cached, or if they were cached for different schemas.
     /// </summary>
-    private ulong? FindCached(Step[] steps)
+    private Result? FindCached(Step[] steps)
     {
-        ulong? common = null;
+        Result? common = null;
         foreach (Step step in steps)
         {
-            if (!_portable.TryGetValue(KeyOf(step), out ulong schema) || (common is not null && common != schema))
+            if (!_portable.TryGetValue(KeyOf(step), out Result known) || (common is { } earlier && earlier.Schema != known.Schema))
             {
                 return null;
             }
 
-            common = schema;
+            common = common?.Kind > known.Kind ? common : known;
         }
 
         return common;
@@ -113,13 +113,13 @@ internal sealed class WriteClassifier
     /// </summary>
     private void Remember(Step step, WriteKind kind, ulong schema)
     {
-        if (kind != WriteKind.Portable)
+        if (kind is not (WriteKind.Portable or WriteKind.PortableWithSeed))
         {
             _portable.TryRemove(KeyOf(step), out _);
             return;
         }
 
-        _portable[KeyOf(step)] = schema;
+        _portable[KeyOf(step)] = new(kind, schema);
         if (Interlocked.Add(ref _characters, step.Sql.Length) > MaxCachedCharacters)
         {
             Volatile.Write(ref _characters, 0);

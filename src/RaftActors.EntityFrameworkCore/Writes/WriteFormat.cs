@@ -5,6 +5,7 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 
 /// <summary>
 /// Encodes and decodes a <see cref="WriteRequest"/> for the log. Release 0.6.0 ignores the flags from 8 on, and all that follows the steps.
+/// Seeds are written only from typed format 3 on.
 /// </summary>
 internal static class WriteFormat
 {
@@ -18,13 +19,16 @@ internal static class WriteFormat
     private const byte GeneratedType = 5;
 
     /// <summary>
-    /// How many numbers a step's context has, with which members repeat it exactly: the time, the random seed, and three counters of
-    /// SQLite. Each is stored as its XOR with that of the previous step, which is mostly small.
+    /// How many numbers a step's context has, with which members repeat it exactly: the time, the position of the random numbers, and
+    /// three counters of SQLite. Each is stored as its XOR with that of the previous step, which is mostly small.
     /// </summary>
     private const int ContextNumbers = 5;
 
     /// <summary>The first bit of a step's <see cref="SqlOptions"/> within its byte of flags.</summary>
     private const int OptionsShift = 2;
+
+    /// <summary>The flag of a request, and of a step, which says that it ends with a seed of 16 bytes.</summary>
+    private const int HasSeed = 64;
 
     /// <summary>An upper bound for the bytes that one request, step or value needs for flags, numbers and lengths.</summary>
     private const int MaxFixedBytes = 96;
@@ -50,17 +54,19 @@ internal static class WriteFormat
             FollowsSqlite = (flags & 8) != 0,
             Schema = (flags & 16) != 0 ? from.ReadUInt64() : null,
             Draft = (flags & 32) != 0 ? ReadDraft(from) : null,
+            Seed = ReadSeed(from, flags),
             Counters = counters,
         };
     }
 
     /// <summary>
-    /// Writes a write's flags, ticket, counters and steps, and then its schema's hash and its draft's result if it has them.
+    /// Writes a write's flags, ticket, counters and steps, and then its schema's hash, its draft's result and its seed if it has them.
     /// </summary>
     public static void Write(BinaryWriter to, WriteRequest write)
     {
         to.Write(Bits(
-            write.KeepsLock, write.HasWaited, write.ChangesSchema, write.FollowsSqlite, write.Schema is not null, write.Draft is not null));
+            write.KeepsLock, write.HasWaited, write.ChangesSchema, write.FollowsSqlite, write.Schema is not null, write.Draft is not null,
+            write.Seed != 0));
         to.Write7BitEncodedInt64(write.Ticket);
         to.Write(write.Counters);
         WriteSteps(to, write.Steps);
@@ -73,6 +79,8 @@ internal static class WriteFormat
         {
             WriteDraft(to, draft);
         }
+
+        WriteSeed(to, write.Seed);
     }
 
     /// <summary>Returns an upper bound of a write's encoded length, which is far cheaper than encoding it.</summary>
@@ -171,6 +179,20 @@ internal static class WriteFormat
         return (byte)bits;
     }
 
+    /// <summary>Reads the seed of a request or step with these flags; 0 if it has none.</summary>
+    private static UInt128 ReadSeed(BinaryReader from, byte flags) =>
+        (flags & HasSeed) == 0 ? 0 : new UInt128(lower: from.ReadUInt64(), upper: from.ReadUInt64());
+
+    /// <summary>Writes a seed, little-endian, unless it is 0.</summary>
+    private static void WriteSeed(BinaryWriter to, UInt128 seed)
+    {
+        if (seed != 0)
+        {
+            to.Write((ulong)seed);
+            to.Write((ulong)(seed >> 64));
+        }
+    }
+
     /// <summary>Reads one step that <see cref="WriteStep"/> has written.</summary>
     /// <param name="from">The source.</param>
     /// <param name="texts">The SQL texts and names that the list has had so far. New ones are added.</param>
@@ -192,8 +214,8 @@ internal static class WriteFormat
             ExpectsOneRow = (flags & 1) != 0,
             Context = !hasContext ? null : new StatementContext(
                 new DateTimeOffset(numbers[0], TimeSpan.Zero),
-                ((ulong)numbers[1], numbers[2], numbers[3], numbers[4]),
-                (SqlOptions)(flags >> OptionsShift)),
+                (new RandomState(ReadSeed(from, flags), (ulong)numbers[1]), numbers[2], numbers[3], numbers[4]),
+                (SqlOptions)((flags & ~HasSeed) >> OptionsShift)),
         };
     }
 
@@ -217,7 +239,9 @@ internal static class WriteFormat
     private static void WriteStep(BinaryWriter to, Step step, Dictionary<string, int> texts, long[] numbers)
     {
         StatementContext context = step.Context.GetValueOrDefault();
-        to.Write((byte)(Bits(step.ExpectsOneRow, step.Context.HasValue) | ((int)context.Options << OptionsShift)));
+        (RandomState random, long changes, long totalChanges, long lastRowid) = context.Functions;
+        int flags = Bits(step.ExpectsOneRow, step.Context.HasValue) | ((int)context.Options << OptionsShift);
+        to.Write((byte)(random.Seed == 0 ? flags : flags | HasSeed));
         WriteText(to, step.Sql, texts);
         to.Write7BitEncodedInt(step.Names.Length);
         foreach (string name in step.Names)
@@ -239,13 +263,14 @@ internal static class WriteFormat
             }
         }
 
-        (ulong seed, long changes, long totalChanges, long lastRowid) = context.Functions;
-        ReadOnlySpan<long> next = [context.Now.UtcTicks, (long)seed, changes, totalChanges, lastRowid];
+        ReadOnlySpan<long> next = [context.Now.UtcTicks, (long)random.Position, changes, totalChanges, lastRowid];
         for (int i = 0; i < ContextNumbers && step.Context.HasValue; i++)
         {
             to.Write7BitEncodedInt64(numbers[i] ^ next[i]);
             numbers[i] = next[i];
         }
+
+        WriteSeed(to, random.Seed);
     }
 
     /// <summary>

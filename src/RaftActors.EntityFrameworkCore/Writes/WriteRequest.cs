@@ -67,6 +67,12 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
     public ulong? Schema { get; init; }
 
     /// <summary>
+    /// For a write that goes straight to the log and may draw random numbers: the secret from which those follow. It is 0 for any other
+    /// write, and before typed format 3. The steps of a commit have seeds of their own.
+    /// </summary>
+    public UInt128 Seed { get; init; }
+
+    /// <summary>
     /// For a commit: the result that the steps had on their draft (the transaction's private copy of the database), which each member has
     /// to reproduce. Null for other writes, and for commits that release 0.6.0 has written.
     /// </summary>
@@ -145,6 +151,7 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
             return new(Verdict.Done);
         }
 
+        session.UseSeed(Seed);
         return RunSteps(session);
     }
 

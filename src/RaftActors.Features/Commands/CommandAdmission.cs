@@ -123,9 +123,12 @@ internal sealed class CommandAdmission(FeatureContext member)
 
     /// <summary>
     /// On the leader: puts a stamp in front of a command that needs the time, replacing a client's date. The stamp has the replicated time
-    /// and the flags by which all members apply the command alike. Any other entry is returned unchanged.
+    /// and the flags by which all members apply the command alike, and a fresh seed if the command may draw random numbers. Any other entry
+    /// is returned unchanged.
     /// </summary>
-    public ProposedEntry Stamp(ProposedEntry entry)
+    /// <param name="entry">The proposed entry.</param>
+    /// <param name="isOperatorSql">True for an operator's SQL, which may draw even if the state machine's own commands cannot.</param>
+    public ProposedEntry Stamp(ProposedEntry entry, bool isOperatorSql = false)
     {
         if (!NeedsTime(entry.Kind, entry.Data.Span))
         {
@@ -145,7 +148,8 @@ internal sealed class CommandAdmission(FeatureContext member)
             flags |= CommandEnvelope.KeysFull;
         }
 
-        return entry with { Data = CommandEnvelope.Stamp(proposal, now, flags, member.Options.IdempotencyKeyRetention) };
+        UInt128 seed = member.SeedForCommand(isOperatorSql);
+        return entry with { Data = CommandEnvelope.Stamp(proposal, now, flags, member.Options.IdempotencyKeyRetention, seed) };
     }
 
     /// <summary>

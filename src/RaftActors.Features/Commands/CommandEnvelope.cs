@@ -13,8 +13,9 @@ namespace RaftActors.Features.Commands;
 /// <remarks>
 /// Two parts, each optional, little-endian. The number after the name of a field is its size in bytes.
 /// The leader's stamp: 0x11, flags 1, time 8 (UTC, in ticks of 100 ns since the year 1); flag 1
-/// says that the idempotency keys, and flag 2 that the timers, have reached their limit. Then: <see cref="EnvelopeKind"/> 1, number 8,
-/// length of the key 2, key in UTF-8. Limits and retention are in the entry so that members with different settings apply it alike.
+/// says that the idempotency keys, and flag 2 that the timers, have reached their limit. From typed format 3 on, flag 128 says that the
+/// stamp ends with a random seed 16. Then: <see cref="EnvelopeKind"/> 1, number 8, length of the key 2, key in UTF-8.
+/// Limits and retention are in the entry so that members with different settings apply it alike.
 /// Since 0.4.0 a proposal with an idempotency key may come with a stamp of its client (<see cref="Dated"/>), which the leader replaces.
 /// </remarks>
 /// <param name="Time">The stamp's time in UTC ticks; null without a stamp.</param>
@@ -51,8 +52,8 @@ internal readonly record struct CommandEnvelope(
     public const int MaxKeyBytes = 256;
 
     /// <summary>
-    /// The bytes of a stamp, which a leader puts in front of a command to give it the replicated time: 1 for its kind, 1 for the flags, and
-    /// 8 for the time.
+    /// The bytes of a stamp without a seed, which a leader puts in front of a command to give it the replicated time: 1 for its kind, 1 for
+    /// the flags, and 8 for the time.
     /// </summary>
     public const int StampSize = 10;
 
@@ -61,6 +62,12 @@ internal readonly record struct CommandEnvelope(
     /// range identifies any envelope.
     /// </summary>
     private const byte StampKind = 0x11;
+
+    /// <summary>The flag in a stamp which says that a <see cref="Seed"/> follows the time.</summary>
+    private const byte Seeded = 128;
+
+    /// <summary>The bytes of a stamp that has a <see cref="Seed"/>.</summary>
+    private const int SeededStampSize = StampSize + 16;
 
     /// <summary>
     /// The bytes in front of the key in the keyed part of an envelope: 1 for the kind, 8 for the number, and 2 for the key's length.
@@ -76,6 +83,12 @@ internal readonly record struct CommandEnvelope(
     /// never forwarded.
     /// </summary>
     public static ReadOnlyMemory<byte> KeyExpiry { get; } = Wrap(EnvelopeKind.Idempotent, 0, "\0expire", []);
+
+    /// <summary>
+    /// The secret from which the command's random numbers follow, which the leader has taken from the system. It is 0 for a command that
+    /// cannot draw any, and before typed format 3.
+    /// </summary>
+    public UInt128 Seed { get; init; }
 
     /// <summary>True if the bytes begin with an envelope: with a stamp, or with one of the <see cref="EnvelopeKind"/> values.</summary>
     public static bool IsPresent(ReadOnlySpan<byte> entry) => entry is [>= StampKind and var kind, ..] && kind <= LastKind;
@@ -103,7 +116,22 @@ internal readonly record struct CommandEnvelope(
     /// attempt. Bytes without a stamp are returned unchanged.
     /// </summary>
     public static ReadOnlySpan<byte> Undated(ReadOnlySpan<byte> proposal) =>
-        proposal is [StampKind, ..] && proposal.Length > StampSize ? proposal[StampSize..] : proposal;
+        proposal is [StampKind, ..] && proposal.Length > SizeOfStamp(proposal) ? proposal[SizeOfStamp(proposal)..] : proposal;
+
+    /// <summary>
+    /// Returns an entry as it would be without its <see cref="Seed"/>. Subscribers get it so: the seed is a secret of the members, and a
+    /// client of release 0.7.0 could not read it.
+    /// </summary>
+    public static ReadOnlyMemory<byte> WithoutSeed(ReadOnlyMemory<byte> entry)
+    {
+        ReadOnlySpan<byte> bytes = entry.Span;
+        if (bytes is not [StampKind, >= Seeded and var flags, ..] || bytes.Length < SeededStampSize)
+        {
+            return entry;
+        }
+
+        return (byte[])[StampKind, (byte)(flags - Seeded), .. bytes[2..StampSize], .. bytes[SeededStampSize..]];
+    }
 
     /// <summary>
     /// Returns a copy of an entry without what the leader has added: the stamp with the time, and the idempotency key's retention. These
@@ -169,18 +197,25 @@ internal readonly record struct CommandEnvelope(
 
     /// <summary>
     /// Puts a stamp with these flags and this time, in UTC ticks, in front of a proposal. If the proposal has an idempotency key, the
-    /// retention becomes that envelope's number, so that all members keep the key equally long.
+    /// retention becomes that envelope's number, so that all members keep the key equally long. A seed of 0 takes no space.
     /// </summary>
-    public static byte[] Stamp(ReadOnlySpan<byte> proposal, long time, byte flags, TimeSpan keyRetention)
+    public static byte[] Stamp(ReadOnlySpan<byte> proposal, long time, byte flags, TimeSpan keyRetention, UInt128 seed = default)
     {
-        byte[] bytes = new byte[StampSize + proposal.Length];
+        int size = seed == 0 ? StampSize : SeededStampSize;
+        byte[] bytes = new byte[size + proposal.Length];
         bytes[0] = StampKind;
         bytes[1] = flags;
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(2), time);
-        proposal.CopyTo(bytes.AsSpan(StampSize));
+        if (seed != 0)
+        {
+            bytes[1] |= Seeded;
+            BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(StampSize), seed);
+        }
+
+        proposal.CopyTo(bytes.AsSpan(size));
         if (IsIdempotent(proposal))
         {
-            BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(StampSize + 1), keyRetention.Ticks);
+            BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(size + 1), keyRetention.Ticks);
         }
 
         return bytes;
@@ -199,9 +234,11 @@ internal readonly record struct CommandEnvelope(
     {
         long? time = null;
         byte flags = 0;
+        UInt128 seed = 0;
         if (entry.Span is [StampKind, ..])
         {
-            if (entry.Length < StampSize)
+            int size = SizeOfStamp(entry.Span);
+            if (entry.Length < size)
             {
                 return null;
             }
@@ -213,13 +250,14 @@ internal readonly record struct CommandEnvelope(
             }
 
             flags = entry.Span[1];
-            entry = entry[StampSize..];
+            seed = size == SeededStampSize ? BinaryPrimitives.ReadUInt128LittleEndian(entry.Span[StampSize..]) : 0;
+            entry = entry[size..];
         }
 
         ReadOnlySpan<byte> rest = entry.Span;
         if (!IsPresent(rest))
         {
-            return new(time, flags, EnvelopeKind.None, 0, string.Empty, entry);
+            return new(time, flags, EnvelopeKind.None, 0, string.Empty, entry) { Seed = seed };
         }
 
         bool isSecondStamp = rest[0] == StampKind;
@@ -236,6 +274,9 @@ internal readonly record struct CommandEnvelope(
 
         long number = BinaryPrimitives.ReadInt64LittleEndian(rest[1..]);
         string key = Encoding.UTF8.GetString(rest.Slice(HeadSize, keyLength));
-        return new(time, flags, (EnvelopeKind)rest[0], number, key, entry[(HeadSize + keyLength)..]);
+        return new(time, flags, (EnvelopeKind)rest[0], number, key, entry[(HeadSize + keyLength)..]) { Seed = seed };
     }
+
+    /// <summary>The size of the stamp at the start of these bytes, by its flags.</summary>
+    private static int SizeOfStamp(ReadOnlySpan<byte> stamped) => stamped is [_, >= Seeded, ..] ? SeededStampSize : StampSize;
 }

@@ -18,7 +18,7 @@ internal interface IMachine
     LogIndex AppliedIndex { get; }
 
     /// <summary>Migrates the state, unless it has kept an attempt for this raise.</summary>
-    void OnVersionRaised(int previous, int current, EntryId entry);
+    void OnVersionRaised(int previous, int current, VersionRaise entry);
 
     /// <inheritdoc cref="Migrations.BeginMigration"/>
     void BeginMigration(MigrationAttempt attempt);

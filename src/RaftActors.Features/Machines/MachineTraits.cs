@@ -30,6 +30,9 @@ internal sealed record MachineTraits
     /// <summary>Its commands are SQL, and run none of the application's code.</summary>
     public bool RunsOnlySql { get; init; }
 
+    /// <summary>Its commands and migrations may draw random numbers from its store, so the leader gives each a seed.</summary>
+    public bool NeedsSeeds { get; init; }
+
     /// <summary>The typed format of its build; 0 for a byte state machine.</summary>
     public byte Format => IsTyped ? LogRules.CurrentFormat : (byte)0;
 

@@ -8,13 +8,13 @@ namespace RaftActors.Features.Migrations;
 /// </summary>
 /// <param name="version">The version that it migrates to.</param>
 /// <param name="raise">The entry that the raise is expected to be. A store may derive random numbers from it.</param>
-internal sealed class MigrationAttempt(int version, EntryId raise)
+internal sealed class MigrationAttempt(int version, VersionRaise raise)
 {
     private volatile bool _isCancelled;
 
     public int Version => version;
 
-    public EntryId Raise => raise;
+    public VersionRaise Raise => raise;
 
     /// <summary>Otherwise a state in memory can be restored only in a new object.</summary>
     public bool HasSnapshot { get; init; }

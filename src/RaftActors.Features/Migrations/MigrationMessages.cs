@@ -43,11 +43,18 @@ internal sealed record MigrationRetryWanted : IFeatureInput;
 /// </summary>
 internal sealed record MigrationPoll(long Round, LogIndex After, int Version) : ReplicaMessage
 {
+    /// <summary>The bytes of the version and the seed.</summary>
+    public const int SeededSize = sizeof(int) + 16;
+
+    /// <summary>The <see cref="Versions.LogRules.Seed"/> that the raise will have; 0 for none. Releases up to 0.7.0 ignore it.</summary>
+    public UInt128 Seed { get; init; }
+
     public override MessageFields Encode()
     {
-        byte[] version = new byte[sizeof(int)];
-        BinaryPrimitives.WriteInt32LittleEndian(version, Version);
-        return new(1, [-Round, After.Value], version);
+        byte[] data = new byte[SeededSize];
+        BinaryPrimitives.WriteInt32LittleEndian(data, Version);
+        BinaryPrimitives.WriteUInt128LittleEndian(data.AsSpan(sizeof(int)), Seed);
+        return new(1, [-Round, After.Value], Seed == 0 ? data[..sizeof(int)] : data);
     }
 }
 
@@ -84,7 +91,12 @@ internal static class MigrationMessages
     {
         (1, [< 0 and > long.MinValue and var round, 0]) => new MigrationCalledOff(-round, fields.Text),
         (1, [< 0 and > long.MinValue and var round, > 0 and var after]) when fields.Data.Length >= sizeof(int) =>
-            new MigrationPoll(-round, new(after), BinaryPrimitives.ReadInt32LittleEndian(fields.Data.Span)),
+            new MigrationPoll(-round, new(after), BinaryPrimitives.ReadInt32LittleEndian(fields.Data.Span))
+            {
+                Seed = fields.Data.Length < MigrationPoll.SeededSize
+                    ? 0
+                    : BinaryPrimitives.ReadUInt128LittleEndian(fields.Data.Span[sizeof(int)..]),
+            },
         (2, [< 0 and > long.MinValue and var round, ..]) => new MigrationReport(-round, AttemptOutcome.Abstains),
         (17, [var round, >= 0 and <= 3 and var outcome, ..] n) => new MigrationReport(round, (AttemptOutcome)outcome, fields.Text)
         {

@@ -69,6 +69,25 @@ internal sealed class MigrationRound : Feature
     public bool Allows(int version) =>
         !_own.IsDue || version <= _member.Rules.AtEnd.Version || (IsReady && _open!.Version == version);
 
+    /// <summary>
+    /// The seed for the next raise: the one that the members are trying, perhaps since a former leader has asked, or else a fresh one. It
+    /// is 0 for a state machine that needs none.
+    /// </summary>
+    public UInt128 SeedForRaise()
+    {
+        if (_open is not null)
+        {
+            return _open.Seed;
+        }
+
+        if (_own.Attempt is { IsCancelled: false } attempt && attempt.Raise.Seed != 0)
+        {
+            return attempt.Raise.Seed;
+        }
+
+        return _member.Machine.NeedsSeeds ? _member.NewSeed() : 0;
+    }
+
     /// <summary>The cluster is committed to this version, so the round waits for no other stream.</summary>
     public void BeginDecided(int version)
     {
@@ -166,7 +185,9 @@ internal sealed class MigrationRound : Feature
 
     private void Ask(int version)
     {
-        (_open, _succeededAt, _readyAt) = (new MigrationPoll(++_round, _member.Raft.LastEntry.Index, version), null, null);
+        _open = new MigrationPoll(++_round, _member.Raft.LastEntry.Index, version) { Seed = SeedForRaise() };
+        _succeededAt = null;
+        _readyAt = null;
         _poll.Begin(_round, _open);
         _poll.AskAll();
         OnChanged();

@@ -155,7 +155,8 @@ internal sealed class OwnMigration : Feature
         else if (Attempt is null && _error is null && TakesPart(poll) && HasStateFor(poll) && raft.AppliedIndex >= poll.After
             && poll.Version > _member.Rules.Applied.Version)
         {
-            Attempt = new MigrationAttempt(poll.Version, new EntryId(raft.Term, poll.After.Next)) { HasSnapshot = raft.Snapshot is not null };
+            VersionRaise raise = new(new EntryId(raft.Term, poll.After.Next), poll.Seed);
+            Attempt = new MigrationAttempt(poll.Version, raise) { HasSnapshot = raft.Snapshot is not null };
             (_base, _begunAt, Took) = (raft.AppliedIndex, _member.Now, null);
             _history.OnAttempt();
             AttemptLogLines.Begun(_member, poll.Version);

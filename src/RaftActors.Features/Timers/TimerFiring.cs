@@ -45,7 +45,8 @@ internal sealed class TimerFiring : Feature
     public static ProposedEntry[] Stamp(List<byte[]> entries, long now, FeatureContext leader)
     {
         byte flags = Readers.CommandEvents.StampFlag(leader);
-        return [.. entries.Select(entry => new ProposedEntry(EntryKind.Normal, CommandEnvelope.Stamp(entry, now, flags, default)))];
+        return [.. entries.Select(entry =>
+            new ProposedEntry(EntryKind.Normal, CommandEnvelope.Stamp(entry, now, flags, default, leader.SeedForCommand())))];
     }
 
     public override byte StampFlags(long time, FeatureOptions options) => _table.IsFull ? CommandEnvelope.TimersFull : (byte)0;

@@ -11,6 +11,7 @@ namespace RaftActors.Features.Versions;
 /// Little-endian, extend-only: version 4, format 1, number of skipped entries 4, their indexes 8 each; optionally the length of the
 /// schema 4, and the schema; after those, optionally the finalization: its number 8, the number of its builds 4, their keys 8 each. Release
 /// 0.3.0 ignores what is optional. After those, only in the log and ignored by 0.4.0: the length of the failure 4, and its UTF-8.
+/// After those, only in the log and from typed format 3 on: the seed 16.
 /// A snapshot holds these bytes as a section.
 /// In the log they are the data of a no-op that is alone in its batch, after four zero bytes (no stream identity) and 0x56.
 /// Releases up to 0.2.0 ignore both.
@@ -34,6 +35,7 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
 
     private const int HeaderSize = 9;
     private const int FinalizationSize = 12;
+    private const int SeedSize = 16;
 
     public static LogRules None { get; } = new(0, 0, []);
 
@@ -48,6 +50,11 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
     /// not merged: the rules in force list the entry only until its decision is applied.
     /// </summary>
     public string? Failure { get; init; }
+
+    /// <summary>
+    /// The secret from which the random numbers of the migration follow, if the entry raises the version; 0 for none. It is not merged.
+    /// </summary>
+    public UInt128 Seed { get; init; }
 
     public bool IsNone => Version == 0 && Format == 0 && Skipped.IsEmpty && Schema.IsEmpty;
 
@@ -84,6 +91,7 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
             Schema = [.. rest.Slice(sizeof(int), length)],
             Finalization = DecodeFinalization(rest[(sizeof(int) + length)..], out rest),
             Failure = count == 1 ? DecodeFailure(rest) : null,
+            Seed = rest is [0, 0, 0, 0, .. { Length: >= SeedSize } seed] ? BinaryPrimitives.ReadUInt128LittleEndian(seed) : 0,
         };
     }
 
@@ -107,9 +115,7 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
             BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(HeaderSize + (i * sizeof(long))), Skipped[i].Value);
         }
 
-        byte[] rest = Failure is not null ? [.. EncodeFinalization(), .. WithLength(Encoding.UTF8.GetBytes(Failure))]
-            : Finalization.Number == 0 ? []
-            : EncodeFinalization();
+        byte[] rest = EncodeAfterSchema();
         return Schema.IsEmpty && rest.Length == 0 ? bytes : [.. bytes, .. WithLength(Schema.AsSpan()), .. rest];
     }
 
@@ -142,6 +148,23 @@ internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogInde
 
         rest = bytes[(FinalizationSize + (count * sizeof(long)))..];
         return new Finalization(BinaryPrimitives.ReadInt64LittleEndian(bytes), [.. builds]);
+    }
+
+    private byte[] EncodeAfterSchema()
+    {
+        if (Failure is not null)
+        {
+            return [.. EncodeFinalization(), .. WithLength(Encoding.UTF8.GetBytes(Failure))];
+        }
+
+        if (Seed != 0)
+        {
+            byte[] seed = new byte[SeedSize];
+            BinaryPrimitives.WriteUInt128LittleEndian(seed, Seed);
+            return [.. EncodeFinalization(), .. WithLength([]), .. seed];
+        }
+
+        return Finalization.Number == 0 ? [] : EncodeFinalization();
     }
 
     private byte[] EncodeFinalization()

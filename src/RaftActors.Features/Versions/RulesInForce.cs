@@ -37,7 +37,7 @@ internal sealed class RulesInForce(AppliedState state)
         RequireSupport(added);
         if (added.Version > Value.Version)
         {
-            state.Machine.OnVersionRaised(Value.Version, added.Version, batch.LastId);
+            state.Machine.OnVersionRaised(Value.Version, added.Version, new VersionRaise(batch.LastId, added.Seed));
             VersionSince = batch.LastIndex;
             VersionLogLines.Raised(state, added.Version, VersionSince);
         }

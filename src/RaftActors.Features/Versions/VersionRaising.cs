@@ -165,7 +165,7 @@ internal sealed class VersionRaising : Feature
         LogRules rules = _own.RulesFor(finalized);
         if (_migration.Allows(rules.Version))
         {
-            _member.Append(new Purpose(finalized.By), rules.ToEntry());
+            _member.Append(new Purpose(finalized.By), EntryOf(rules));
         }
         else if (IsBehindCluster)
         {
@@ -173,6 +173,13 @@ internal sealed class VersionRaising : Feature
         }
 
         return true;
+    }
+
+    /// <summary>The entry for these rules. One that raises the version gets the seed of its migration, if all members read seeds.</summary>
+    private ProposedEntry EntryOf(LogRules rules)
+    {
+        bool isSeeded = rules.Format >= LogRules.SeededFormat && rules.Version > _rules.AtEnd.Version;
+        return (rules with { Seed = isSeeded ? _migration.SeedForRaise() : 0 }).ToEntry();
     }
 
     private FinalizedBuild? Due(FinalizationDue due)
@@ -248,7 +255,7 @@ internal sealed class VersionRaising : Feature
             || (_own.StandsForTenants && _founders.Reports.Values.Any(report => report.SchemaHash is null));
         if (IsFounding && !hasOldMember && _own.RulesFor(FirstBuild()) is { IsNone: false } first)
         {
-            _member.Append(new Purpose(null), first.ToEntry());
+            _member.Append(new Purpose(null), EntryOf(first));
             return;
         }
 

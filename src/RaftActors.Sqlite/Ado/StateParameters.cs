@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Data.Common;
 using Microsoft.Data.Sqlite;
+using RaftActors.Features.Versions;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite.Ado;
@@ -49,13 +50,27 @@ internal sealed class StateParameters : DbParameterCollection
 
     public void Bind(Session session, Statement statement)
     {
+        // Before typed format 3, a command has bound ?1 to the first parameter, whatever its name.
+        bool findsNumbers = (session.Format >= LogRules.SeededFormat || session.Phase == Phase.Reading)
+            && Array.Exists(statement.Parameters, IsNumbered) && _items.Exists(static item => MayBeNumber(item.ParameterName));
         for (int i = 0, at = -1; i < statement.Parameters.Length; i++)
         {
-            at = statement.Parameters[i] is { } name && name[0] != '?' ? IndexAfter(at, name) : i;
+            string? name = statement.Parameters[i];
+            if (findsNumbers && name is null && !HasUnnumberedAt(i) && IsUnused(statement, i))
+            {
+                continue;
+            }
+
+            at = name switch
+            {
+                ['?', ..] when findsNumbers => IndexOfNumber(at, name, i),
+                null or ['?', ..] => i,
+                _ => IndexAfter(at, name),
+            };
             if (at < 0 || at >= _items.Count)
             {
                 throw new InvalidOperationException(
-                    $"The parameter {statement.Parameters[i] ?? "?"} has no value. The names of parameters are case-sensitive.");
+                    $"The parameter {name ?? "?"} has no value. The names of parameters are case-sensitive.");
             }
 
             object? value = SqlValues.ToStored(_items[at]);
@@ -85,6 +100,23 @@ internal sealed class StateParameters : DbParameterCollection
     protected override void SetParameter(int index, DbParameter value) => _items[index] = value;
 
     protected override void SetParameter(string parameterName, DbParameter value) => _items[Find(parameterName)] = value;
+
+    private static bool IsNumbered(string? name) => name is ['?', _, ..];
+
+    // Dapper takes the prefix off a name.
+    private static bool MayBeNumber(string? name) => name is ['?', _, ..] or [>= '1' and <= '9', ..];
+
+    /// <summary>True for a place without a name below a numbered one, as the first two are in a text that has only <c>?3</c>.</summary>
+    private static bool IsUnused(Statement statement, int place) => Array.FindIndex(statement.Parameters, place, IsNumbered) >= 0;
+
+    private bool HasUnnumberedAt(int position) => position < _items.Count && !MayBeNumber(_items[position].ParameterName);
+
+    /// <summary>The parameter that is named like <c>?2</c>, or else the one at its position, unless that has another number.</summary>
+    private int IndexOfNumber(int previous, string name, int position)
+    {
+        int named = IndexAfter(previous, name);
+        return named < 0 && HasUnnumberedAt(position) ? position : named;
+    }
 
     // Parameters mostly come in the order of the text, so a long list takes linear time.
     private int IndexAfter(int previous, string name)

@@ -23,7 +23,7 @@ internal sealed class StateReader : RowReader, IOpenReader
     private SqliteException? _errorAfterBuffered;
 
     // What it takes to run the statement up to the same row on another connection. The values are set from a move until then.
-    private (DateTimeOffset, ulong) _environment;
+    private (DateTimeOffset, RandomState) _environment;
     private long _rowsRead;
     private object?[]? _movedValues;
 

@@ -70,6 +70,9 @@ internal sealed class Draft : WriteSession
     /// </summary>
     private bool _isInternalWrite;
 
+    /// <summary>False while a member may run a release that reads no seeds, so that writes have to use the generator of that.</summary>
+    private bool _allowsSeeds = true;
+
     /// <summary>
     /// The content's digest and the AUTOINCREMENT counters before the transaction's first write; null until then. The commit is described
     /// as the difference from these.
@@ -175,10 +178,12 @@ internal sealed class Draft : WriteSession
 
     /// <summary>
     /// Begins a transaction, before its first statement: sets whether its SQL has SQLite's own meaning or that of release 0.6.0. Old log
-    /// entries have to replay with the latter (<see cref="Session.FollowsSqlite"/>).
+    /// entries have to replay with the latter (<see cref="Session.FollowsSqlite"/>). It also sets whether its commit may carry seeds.
     /// </summary>
-    public void Begin(bool followsSqlite)
+    public void Begin(bool followsSqlite, bool allowsSeeds)
     {
+        _allowsSeeds = allowsSeeds;
+
         // The statements of earlier transactions were admitted under the other rules.
         if (followsSqlite != FollowsSqlite)
         {
@@ -256,7 +261,7 @@ internal sealed class Draft : WriteSession
         ForeignKeys = new(this, _base);
         Cost = new();
         IsUnlimited = false;
-        Functions.State = (Functions.Seed, Changes: 0, TotalChanges: 0, LastRowid: 0);
+        Functions.State = (Functions.Random, Changes: 0, TotalChanges: 0, LastRowid: 0);
         return true;
     }
 
@@ -324,11 +329,18 @@ internal sealed class Draft : WriteSession
     public override Phase PhaseOf(Statement statement) => statement.Writes || statement.ChangesSchema ? Phase : Phase.Reading;
 
     /// <summary>
-    /// Gives the statement that is about to run the present time. A write is recorded with that time, so that members repeat it alike.
+    /// Gives the statement that is about to run the present time and a fresh seed. A write is recorded with both, so that members repeat
+    /// it alike.
     /// </summary>
     public override void Start(Statement statement)
     {
         Now = DateTimeOffset.UtcNow;
+        if (statement.Writes)
+        {
+            RandomState fresh = RandomState.Fresh();
+            Functions.Random = _allowsSeeds ? fresh : new(Seed: 0, Position: (ulong)fresh.Seed);
+        }
+
         base.Start(statement);
     }
 

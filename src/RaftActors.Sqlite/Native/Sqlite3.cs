@@ -40,6 +40,17 @@ internal static unsafe class Sqlite3
     public static int Configure(nint db, int option, int value) =>
         HasVariadicsOnStack ? sqlite3_db_config(db, option, 0, 0, 0, 0, 0, 0, value, 0) : sqlite3_db_config(db, option, value, 0);
 
+    /// <summary>Makes all connections of the process call this function in place of the C library's <c>localtime</c>.</summary>
+    public static void ReplaceLocalTime(delegate* unmanaged[Cdecl]<void*, void*, int> replacement)
+    {
+        // SQLITE_TESTCTRL_LOCALTIME_FAULT, and its mode in which a function follows.
+        const int LocalTimeControl = 18;
+        const int WithReplacement = 2;
+        _ = HasVariadicsOnStack
+            ? sqlite3_test_control(LocalTimeControl, 0, 0, 0, 0, 0, 0, 0, WithReplacement, replacement)
+            : sqlite3_test_control(LocalTimeControl, WithReplacement, replacement);
+    }
+
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern int sqlite3_open_v2(byte* file, nint* db, int flags, byte* vfs);
 
@@ -268,4 +279,12 @@ internal static unsafe class Sqlite3
     [DllImport(Library, CallingConvention = Cdecl)]
     private static extern int sqlite3_db_config(
         nint db, int option, nint a, nint b, nint c, nint d, nint e, nint f, nint value, nint result);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    private static extern int sqlite3_test_control(int operation, int mode, void* function);
+
+    // Seven more arguments fill the remaining registers.
+    [DllImport(Library, CallingConvention = Cdecl)]
+    private static extern int sqlite3_test_control(
+        int operation, nint a, nint b, nint c, nint d, nint e, nint f, nint g, nint mode, void* function);
 }

@@ -112,7 +112,7 @@ internal sealed class Dump(Database db, CommandFunctions functions, ImportProble
             db.Check(sqlite3_prepare_v3(db.Handle, text, sql.Length, 0, &statement, null));
         }
 
-        (ulong Seed, long ClockReads) before = (functions.Seed, ClockVfs.Reads);
+        (RandomState Random, long ClockReads) before = (functions.Random, ClockVfs.Reads);
         try
         {
             while (statement != 0 && db.Step(statement))
@@ -125,7 +125,7 @@ internal sealed class Dump(Database db, CommandFunctions functions, ImportProble
         }
 
         functions.OnChanged(sqlite3_changes(db.Handle));
-        if (mustRepeat && before != (functions.Seed, ClockVfs.Reads))
+        if (mustRepeat && before != (functions.Random, ClockVfs.Reads))
         {
             throw new FormatException(
                 "this statement, or a default or trigger of it, uses the clock or random numbers, so each node would get other rows. "

@@ -6,6 +6,9 @@ internal enum WriteKind
     /// <summary>It finds its rows by key, and every version of SQLite gives it the same result.</summary>
     Portable,
 
+    /// <summary>It is portable, but may draw random numbers, so it has to bring a seed.</summary>
+    PortableWithSeed,
+
     /// <summary>
     /// It finds its rows by key, but has to run on a draft first. Its result may depend on the version of SQLite, or a conflict may roll
     /// back the transaction, after which each member would have to redo its batch.

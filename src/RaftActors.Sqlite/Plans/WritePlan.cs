@@ -40,6 +40,7 @@ internal sealed class WritePlan(Database db)
     public WriteKind KindOf(IEnumerable<Statement> text)
     {
         bool needsDraft = false;
+        bool mayDraw = false;
         int searches = 0;
         foreach (Statement statement in text)
         {
@@ -58,9 +59,15 @@ internal sealed class WritePlan(Database db)
 
             needsDraft |= programs.Exists(program =>
                 program.Exists(static at => at.MayRollBack) || new RealToText(program, statement.Values, _types).MayOccur());
+            mayDraw |= programs.Exists(static program => program.Exists(static at => at.Function is "random" or "randomblob"));
         }
 
-        return needsDraft ? WriteKind.NeedsDraft : WriteKind.Portable;
+        if (needsDraft)
+        {
+            return WriteKind.NeedsDraft;
+        }
+
+        return mayDraw ? WriteKind.PortableWithSeed : WriteKind.Portable;
     }
 
     /// <summary>

@@ -21,7 +21,7 @@ internal sealed unsafe class CommandFunctions
         ["sqlite_version", "sqlite_source_id", "sqlite_compileoption_get", "sqlite_compileoption_used", "fts5_source_id", "fts3_tokenizer"];
 
     private readonly Database _db;
-    private ulong _seed = (ulong)Random.Shared.NextInt64();
+    private readonly RandomSequence _random = new();
     private (EntryId Id, DateTimeOffset Now) _command;
     private long _changes;
     private long _totalChanges;
@@ -60,7 +60,11 @@ internal sealed unsafe class CommandFunctions
     /// <summary>The bytes that <c>randomblob</c> has ever made.</summary>
     public long RandomBytes { get; private set; }
 
-    public ulong Seed { get => _seed; set => _seed = value; }
+    /// <summary>What the next random numbers follow from.</summary>
+    public RandomState Random { get => _random.State; set => _random.State = value; }
+
+    /// <summary>True if SQL has called <c>random</c> or <c>randomblob</c> since the latest command began.</summary>
+    public bool HasCalledRandom { get; private set; }
 
     /// <summary>On a plain file it counts for the life of a connection, with triggers and indexes. No command knows that number.</summary>
     public bool RefusesTotalChanges { get; set; }
@@ -69,19 +73,22 @@ internal sealed unsafe class CommandFunctions
     public bool DescribesLibrary { get; set; }
 
     /// <summary>All that the next results depend on.</summary>
-    public (ulong Seed, long Changes, long TotalChanges, long LastRowid) State
+    public (RandomState Random, long Changes, long TotalChanges, long LastRowid) State
     {
-        get => (_seed, _changes, _totalChanges, sqlite3_last_insert_rowid(_db.Handle));
+        get => (Random, _changes, _totalChanges, sqlite3_last_insert_rowid(_db.Handle));
         set
         {
-            (_seed, _changes, _totalChanges, long rowid) = value;
+            (Random, _changes, _totalChanges, long rowid) = value;
             sqlite3_set_last_insert_rowid(_db.Handle, rowid);
         }
     }
 
-    public void BeginCommand(EntryId id, DateTimeOffset now)
+    public void BeginCommand(EntryId id, DateTimeOffset now, UInt128 seed)
     {
-        _seed = SplitMix64.Mix(SplitMix64.Mix(SplitMix64.Mix((ulong)id.Term.Value) ^ (ulong)id.Index.Value) ^ (ulong)now.UtcTicks);
+        // The entry also counts beside a seed, because a test's node repeats its seeds after a restart.
+        ulong start = SplitMix64.Mix(SplitMix64.Mix(SplitMix64.Mix((ulong)id.Term.Value) ^ (ulong)id.Index.Value) ^ (ulong)now.UtcTicks);
+        Random = new(seed, start);
+        HasCalledRandom = false;
         (_command, _changes, _totalChanges) = ((id, now), 0, 0);
         sqlite3_set_last_insert_rowid(_db.Handle, 0);
     }
@@ -89,8 +96,11 @@ internal sealed unsafe class CommandFunctions
     /// <summary>The results are part of replicated states, and must never change.</summary>
     public Guid NewGuid(StreamId stream)
     {
-        // The seed alone has too few bits for keys that must be unique across streams.
-        ReadOnlySpan<long> parts = [stream.Value, _command.Id.Term.Value, _command.Id.Index.Value, _command.Now.UtcTicks, (long)Next()];
+        // One number has too few bits for keys that must be unique across streams. With a seed, a second one makes them unguessable.
+        long first = (long)_random.Next();
+        ReadOnlySpan<long> parts = Random.Seed == 0
+            ? [stream.Value, _command.Id.Term.Value, _command.Id.Index.Value, _command.Now.UtcTicks, first]
+            : [stream.Value, first, (long)_random.Next()];
         Span<byte> input = stackalloc byte[parts.Length * sizeof(long)], hash = stackalloc byte[SHA256.HashSizeInBytes];
         for (int i = 0; i < parts.Length; i++)
         {
@@ -238,5 +248,9 @@ internal sealed unsafe class CommandFunctions
         }
     }
 
-    private ulong Next() => SplitMix64.Mix(_seed += SplitMix64.Gamma);
+    private ulong Next()
+    {
+        HasCalledRandom = true;
+        return _random.Next();
+    }
 }

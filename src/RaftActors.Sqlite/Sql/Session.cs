@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Native;
 
@@ -18,6 +19,7 @@ internal class Session : IDisposable
     public Session(Database db, Lock gate, long maxSteps, FailureLatch failure, CancellationToken closing)
     {
         (Database, Gate, MaxSteps, Failure, _closing) = (db, gate, maxSteps, failure, closing);
+        LocalTimeGuard.Install();
         _rules = new StatementRules(db, IsAnalyzed);
         Functions = new CommandFunctions(db);
         Meter = new WorkMeter(db, () => ProducedBytes, () => MustStop() || IsMoving);
@@ -37,7 +39,7 @@ internal class Session : IDisposable
 
     public Phase Phase { get; protected set; }
 
-    /// <summary>The stream's typed format. Under format 1, a command must not succeed with SQL that release 0.4.0 refuses.</summary>
+    /// <summary>The stream's typed format. Under an earlier one, a command must do what it does on the releases of that format.</summary>
     public byte Format { get => _rules.Format; set => _rules.Format = value; }
 
     /// <summary>
@@ -173,9 +175,10 @@ internal class Session : IDisposable
     public virtual void Start(Statement statement)
     {
         Meter.Start(statement);
-        if (Phase == Phase.Reading)
+        if (PhaseOf(statement) == Phase.Reading)
         {
-            (statement.Environment, _askQueryAt) = ((DateTimeOffset.UtcNow, (ulong)Random.Shared.NextInt64()), 0);
+            statement.Environment = (DateTimeOffset.UtcNow, RandomState.Fresh());
+            _askQueryAt = 0;
         }
 
         ThrowIfInterrupted();
@@ -186,10 +189,8 @@ internal class Session : IDisposable
     {
         try
         {
-            (ClockVfs.Now, Functions.Seed) = Now is { } now ? (now, Functions.Seed) : statement.Environment;
             Functions.DescribesLibrary = IsOfClient && !statement.Writes;
-            object[]? row = Meter.Read(statement.Handle);
-            statement.Environment = (statement.Environment.Now, Functions.Seed);
+            object[]? row = PhaseOf(statement) == Phase.Reading ? ReadInQuery(statement) : ReadInCommand(statement);
             ThrowIfInterrupted();
             return row;
         }
@@ -250,6 +251,43 @@ internal class Session : IDisposable
     }
 
     private static InvalidOperationException Closed() => new("The database is closed.");
+
+    /// <summary>Steps a statement that no member repeats. Its time and random numbers are its own, not those of a write.</summary>
+    private object[]? ReadInQuery(Statement statement)
+    {
+        RandomState ofWrite = Functions.Random;
+        ClockVfs.Now = statement.Environment.Now;
+        Functions.Random = statement.Environment.Random;
+        try
+        {
+            return Meter.Read(statement.Handle);
+        }
+        finally
+        {
+            statement.Environment = (statement.Environment.Now, Functions.Random);
+            Functions.Random = ofWrite;
+        }
+    }
+
+    /// <summary>Steps a statement that all members repeat. It has the replicated time, and may not ask for the time zone.</summary>
+    private object[]? ReadInCommand(Statement statement)
+    {
+        bool refusesLocalTime = Format >= LogRules.SeededFormat;
+        ClockVfs.Now = Now;
+        LocalTimeGuard.IsOn = refusesLocalTime;
+        try
+        {
+            return Meter.Read(statement.Handle);
+        }
+        catch (SqliteException e) when (refusesLocalTime && LocalTimeGuard.HasCaused(e))
+        {
+            throw Rejections.Refusal(StatementRules.LocalTime);
+        }
+        finally
+        {
+            LocalTimeGuard.IsOn = false;
+        }
+    }
 
     private bool MustStop() => (Interruption ??= WhyStop()) is not null;
 

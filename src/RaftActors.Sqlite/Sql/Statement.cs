@@ -37,7 +37,7 @@ internal sealed unsafe class Statement(nint handle, string verb)
         [.. Enumerable.Range(0, sqlite3_column_count(handle)).Select(i => StringOf(sqlite3_column_decltype(handle, i)))];
 
     /// <summary>In a query it has its own time and random numbers, so that it yields the same rows again after a move.</summary>
-    public (DateTimeOffset Now, ulong Seed) Environment { get; set; }
+    public (DateTimeOffset Now, RandomState Random) Environment { get; set; }
 
     /// <summary>It may change a temporary object, also through a trigger.</summary>
     public bool WritesTemporary { get; init; }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Microsoft.Data.Sqlite;
+using RaftActors.Features.Versions;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 using static RaftActors.Sqlite.Native.Sqlite3;
@@ -71,7 +72,7 @@ internal sealed unsafe class StatementRules
     }
 
     /// <inheritdoc cref="Session.Format"/>
-    public byte Format { get; set; } = 2;
+    public byte Format { get; set; } = LogRules.CurrentFormat;
 
     /// <inheritdoc cref="Session.FollowsSqlite"/>
     public bool FollowsSqlite { get; set; }
@@ -185,7 +186,8 @@ internal sealed unsafe class StatementRules
         "BEGIN" or "COMMIT" or "END" or "ROLLBACK" or "SAVEPOINT" or "RELEASE" => OwnTransaction,
         "ATTACH" or "DETACH" => "Other databases are not replicated, and cannot be attached.",
         "VACUUM" => "VACUUM cannot be used on a replicated database.",
-        "ANALYZE" => phase == Phase.Reading ? OnlyInCommand : phase == Phase.Command && Format < 2 ? AnalyzeTooEarly : null,
+        "ANALYZE" when phase == Phase.Reading => OnlyInCommand,
+        "ANALYZE" when phase == Phase.Command && Format < LogRules.OperatorFormat => AnalyzeTooEarly,
         "CREATE" when start is [_, "TEMP" or "TEMPORARY", ..] && WhyNotTemporary is { } why => why,
         "CREATE" or "DROP" or "ALTER" or "REINDEX" when phase != Phase.VersionRaise => OnlyInVersionRaise,
         "EXPLAIN" when (phase != Phase.Reading && !IsOfClient) || start.Contains("PRAGMA") =>

@@ -42,9 +42,9 @@ internal class WriteSession(
     private long _redoLengthAtStart;
 
     /// <summary>
-    /// The seed of the random functions when the command began. If the seed differs at its end, the command has drawn a random number.
+    /// The state of the random functions when the command began. If it differs at its end, the command has drawn a random number.
     /// </summary>
-    private ulong _seedAtStart;
+    private RandomState _randomAtStart;
 
     /// <summary>
     /// The managed thread that began the latest command, which alone may use the connection until that ends; null before the first command.
@@ -93,10 +93,19 @@ internal class WriteSession(
     public Func<bool>? IsRaiseCancelled { get; set; }
 
     /// <summary>
-    /// True if the last command or version raise (migration) that ended has drawn a random number. Those derive from the ID of the log
-    /// entry, so the result of a migration that ran ahead of its entry then holds only for that ID.
+    /// True if the last command or version raise (migration) that ended has drawn a random number. Those derive from the ID and the
+    /// seed of the log entry, so the result of a migration that ran ahead of its entry then holds only for those.
     /// </summary>
     public bool HasUsedRandomness { get; private set; }
+
+    /// <inheritdoc cref="CommandFunctions.HasCalledRandom"/>
+    public bool HasCalledRandom => Functions.HasCalledRandom;
+
+    /// <summary>
+    /// True if <c>changes()</c> has SQLite's meaning in the current command even without <see cref="Session.FollowsSqlite"/>, as it has for
+    /// a state machine's own SQL from typed format 3 on.
+    /// </summary>
+    public bool CountsAsSqlite { get => field || FollowsSqlite; set; }
 
     /// <summary>True if the current command is exempt from the limit on SQLite's steps. Each command begins with false.</summary>
     public bool IsUnlimited { get; set; }
@@ -130,7 +139,7 @@ internal class WriteSession(
     /// Begins a command or version raise (migration) on the calling thread. It resets the state of the previous one, notes the point to
     /// which an undo returns, and gives SQL functions the entry's time and random seed, so that all members compute the same values.
     /// </summary>
-    public void Begin(Phase phase, EntryId id, DateTimeOffset now)
+    public void Begin(Phase phase, EntryId id, DateTimeOffset now, UInt128 seed)
     {
         EndUnitOfWork();
         CloseReaders();
@@ -145,8 +154,8 @@ internal class WriteSession(
         _isNeverUndone = false;
         _digestAtStart = digest.MarkCommand();
         _redoLengthAtStart = redo.Length;
-        Functions.BeginCommand(id, now);
-        _seedAtStart = Functions.Seed;
+        Functions.BeginCommand(id, now, seed);
+        _randomAtStart = Functions.Random;
         _hasChangedSchema = false;
         IsUnlimited = false;
         HasRolledBack = false;
@@ -160,7 +169,7 @@ internal class WriteSession(
     /// </summary>
     public void BeginOwnCommand()
     {
-        Begin(Phase.Command, default, default);
+        Begin(Phase.Command, default, default, seed: 0);
         _isNeverUndone = true;
     }
 
@@ -180,8 +189,9 @@ internal class WriteSession(
         // A conflict that has rolled back the transaction is an ordinary rejection, unless the handler has caught it and continued.
         bool isRejectedByConflict = HasRolledBack && !keepChanges;
         Exception? fatal = isRejectedByConflict ? null : FatalError ?? unfinished;
-        HasUsedRandomness = Functions.Seed != _seedAtStart;
+        HasUsedRandomness = Functions.Random != _randomAtStart;
         FollowsSqlite = false;
+        CountsAsSqlite = false;
         Phase = Phase.Reading;
         Now = null;
         NowOfThread = null;
@@ -282,6 +292,9 @@ internal class WriteSession(
     /// </summary>
     public void AllowSchemaChanges() => Phase = Phase.VersionRaise;
 
+    /// <summary>Makes the command's further random numbers follow from a seed that the command itself has brought.</summary>
+    public void UseSeed(UInt128 seed) => Functions.Random = Functions.Random with { Seed = seed };
+
     /// <summary>
     /// Gives the next statement the time, the random numbers and the settings that it had when it first ran, on the client's private copy
     /// of the database (<see cref="Clients.Draft"/>). So each member that repeats it gets the same result.
@@ -379,7 +392,7 @@ internal class WriteSession(
             _hasWritten = true;
         }
 
-        bool usesSqliteChanges = FollowsSqlite && (statement.HasNestedChanges || digest.TablesCallChanges);
+        bool usesSqliteChanges = CountsAsSqlite && (statement.HasNestedChanges || digest.TablesCallChanges);
         if (usesSqliteChanges)
         {
             UseSqliteChanges();
@@ -406,6 +419,12 @@ internal class WriteSession(
 
             int changes = statement.ChangesPlans ? -1 : sqlite3_changes(Database.Handle);
             OnStatementSucceeded(statement, changes, reloads);
+            if (Functions.Random == context.Functions.Random)
+            {
+                // The statement has drawn nothing, so a commit need not carry its seed.
+                context = context with { Functions = context.Functions with { Random = default } };
+            }
+
             redo.Add(statement, context with { UsesSqliteChanges = usesSqliteChanges });
             return changes;
         }
@@ -418,7 +437,7 @@ internal class WriteSession(
                 RollBack(savepoint, mark);
             }
 
-            if (!FollowsSqlite || !statement.ChangesPlans)
+            if (!CountsAsSqlite || !statement.ChangesPlans)
             {
                 Functions.OnChanged(0);
             }

@@ -33,12 +33,13 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
     /// <param name="to">The new one.</param>
     /// <param name="migrate">Replaces the state machine's <c>OnVersionRaised</c>.</param>
     /// <param name="entry">The log entry that raises the version of a new stream, which has no time yet; null without a log.</param>
-    public void Raise(int from, int to, Action<int, int>? migrate = null, EntryId? entry = null)
+    /// <param name="seed">That entry's seed for random numbers.</param>
+    public void Raise(int from, int to, Action<int, int>? migrate = null, EntryId? entry = null, UInt128 seed = default)
     {
         if (to > from)
         {
             disk?.EnsureBatch();
-            disk?.Store.BeginVersionRaise(entry ?? new EntryId(new Term(1), LogIndex.Zero), entry is null ? Start.UtcTicks : 0);
+            disk?.Store.BeginVersionRaise(entry ?? new EntryId(new Term(1), LogIndex.Zero), entry is null ? Start.UtcTicks : 0, seed);
             (migrate ?? machine.OnVersionRaised)(from, to);
             disk?.Store.EndCommand(keepChanges: true);
             disk?.Commit();

@@ -40,7 +40,6 @@ public sealed class WritePlanSpec
     [InlineData("UPDATE posts SET text = text || '!' WHERE blog = @int")]
     [InlineData("DELETE FROM blogs WHERE id = @int RETURNING 1")]
     [InlineData("DELETE FROM posts WHERE id IN ('a', 'b', @text)")]
-    [InlineData("UPDATE posts SET text = @text WHERE id = 'a'", AfterUpdate + "UPDATE blogs SET json = randomblob(8) WHERE id = 1; END")]
     [InlineData("UPDATE posts SET text = @text WHERE id = 'a'", AfterUpdate + "UPDATE search SET text = new.text WHERE rowid = 1; END")]
     [InlineData("UPDATE prices SET label = label || '!' WHERE id = @int RETURNING amount")]
     [InlineData("UPDATE prices SET amount = @real WHERE id = @int AND amount = @real AND label = @text RETURNING 1")]
@@ -51,9 +50,15 @@ public sealed class WritePlanSpec
         "DELETE FROM blogs WHERE id = @int",
         "CREATE TRIGGER t AFTER DELETE ON posts BEGIN INSERT INTO prices (label) VALUES (old.text); END")]
     [InlineData("UPDATE blogs SET score = score * 0.25 + 0.0 - 1.5e10 WHERE id = 1")]
+    public void A_write_by_key_must_be_portable(string sql, string more = "") => Assert.Equal(WriteKind.Portable, KindOf(sql, more));
+
+    [Theory]
+    [InlineData("UPDATE posts SET text = @text WHERE id = 'a'", AfterUpdate + "UPDATE blogs SET json = randomblob(8) WHERE id = 1; END")]
     [InlineData("UPDATE prices SET amount = @int WHERE id = @int; SELECT label FROM prices WHERE changes() = 1 AND id = @int", RowVersions)]
     [InlineData("INSERT INTO prices (amount) VALUES (@int) RETURNING id", RowVersions)]
-    public void A_write_by_key_must_be_portable(string sql, string more = "") => Assert.Equal(WriteKind.Portable, KindOf(sql, more));
+    [InlineData("INSERT INTO u (a) VALUES (@int)", "CREATE TABLE u (a, r DEFAULT (random()))")]
+    public void One_that_may_draw_random_numbers_must_be_portable_with_a_seed(string sql, string more) =>
+        Assert.Equal(WriteKind.PortableWithSeed, KindOf(sql, more));
 
     [Theory]
     [InlineData("INSERT OR ROLLBACK INTO blogs (name) VALUES (@text)")]

@@ -109,6 +109,39 @@ public sealed class StoreBootstrapSpec
         Assert.Equal(1, await cluster.SoldAsync(1));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Bootstrap_must_make_secret_tokens_or_refuse_if_members_share_no_seed(int members)
+    {
+        await using ShopCluster cluster = ShopCluster.Of<Shop>(members);
+        TokenImport import = new();
+        Exception? failure = null;
+        cluster.Prepare = async system => failure = await Record.ExceptionAsync(() => RaftBootstrap.RunAsync(system, new()
+        {
+            Id = RaftStreamOptions.IdOf(ShopCluster.Stream),
+            NodeId = new RaftSettings(system.Settings.Config).NodeId,
+            Members = cluster.Members,
+            StateMachine = TypedStreams.StateMachineOf(system, () => import = new()),
+        }));
+
+        await cluster.StartAsync(1);
+
+        Assert.Equal(members > 1, Secrets.Tokens.IsPredictable(import.Token));
+        Assert.Matches(members > 1 ? "share no secret" : "^$", failure?.Message ?? "");
+    }
+
+    private sealed class TokenImport() : Shop(new ShopBuild())
+    {
+        public string Token { get; private set; } = "";
+
+        public override void OnVersionRaised(int previous, int current)
+        {
+            base.OnVersionRaised(previous, current);
+            Token = Connection.QuerySingle<string>("SELECT hex(randomblob(16))");
+        }
+    }
+
     private sealed class ShopImport(string existing) : Shop(new ShopBuild())
     {
         public override void OnVersionRaised(int previous, int current)

@@ -131,7 +131,7 @@ internal sealed class SimulatedApplication : IMachine
         }
     }
 
-    public void OnVersionRaised(int previous, int current, EntryId entry)
+    public void OnVersionRaised(int previous, int current, VersionRaise entry)
     {
         FeatureWorld.Require(
             current < 2 || !_world.Migrates || _world.MigratedAt >= _lastCommand,

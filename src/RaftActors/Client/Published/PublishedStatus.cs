@@ -95,6 +95,9 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// </summary>
     public int EffectiveVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>True once this member has applied typed format 3, so that commands may carry seeds for their random numbers.</summary>
+    public bool AllowsSeeds { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>
     /// True while this member keeps its whole node from being ready: the replay of its log since the stream's start has not been checked
     /// yet, or has failed that check.

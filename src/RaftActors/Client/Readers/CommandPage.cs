@@ -29,7 +29,7 @@ internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex F
     public IEnumerable<AppliedEntry> Commands(bool withEarlyEvents = true) =>
         from entry in Entries()
         let events = Events?.GetValueOrDefault(entry.Id.Index.Value)
-        select new AppliedEntry(entry.Id.Index, entry.Data, withEarlyEvents ? events?.Both : events?.Events);
+        select new AppliedEntry(entry.Id.Index, CommandEnvelope.WithoutSeed(entry.Data), withEarlyEvents ? events?.Both : events?.Events);
 
     /// <summary>The entries of the commands that took effect. An operator's change is not a command that subscribers could read.</summary>
     public IEnumerable<LogEntry> Entries() =>

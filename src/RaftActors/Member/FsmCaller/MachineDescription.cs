@@ -49,6 +49,8 @@ internal static class MachineDescription
             IsTyped = typed is not null,
             IsOnDisk = typed?.MachineType.IsAssignableTo(typeof(IStateOnDisk)) == true,
             RunsOnlySql = typed?.Store?.Machine is IStateInSqlite { RunsOnlySql: true },
+            NeedsSeeds = typed?.MachineType.IsAssignableTo(typeof(IStateInSqlite)) == true
+                && typed.Store?.Machine is not IStateInSqlite { NeedsSeeds: false },
             IsTimed = typed is { IsTimed: true },
             Schema = typed?.Finalized.Schema.Bytes ?? [],
             Class = typed?.MachineType ?? machine.GetType(),

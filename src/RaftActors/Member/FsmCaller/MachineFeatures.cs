@@ -114,7 +114,7 @@ internal sealed class MachineFeatures(
     /// <summary>
     /// Migrates the state because an applied entry has raised the version, unless an attempt in advance has done so already.
     /// </summary>
-    void IMachine.OnVersionRaised(int previous, int current, EntryId entry) => Migrations.Raise(previous, current, entry);
+    void IMachine.OnVersionRaised(int previous, int current, VersionRaise entry) => Migrations.Raise(previous, current, entry);
 
     /// <summary>
     /// Puts in force the rules, such as the version and the schema, that an applied entry or a loaded state has set: publishes the version,
@@ -129,6 +129,7 @@ internal sealed class MachineFeatures(
         }
 
         context.Link.Status.EffectiveVersion = rules.Version;
+        context.Link.Status.AllowsSeeds = rules.Format >= LogRules.SeededFormat;
         machine.Typed?.Finalized.Adopt(rules, State.Tables!);
         if (Deferral.End())
         {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Migrations;
+using RaftActors.Features.Versions;
 using RaftActors.Hashing;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
@@ -87,7 +88,7 @@ internal sealed class MigrationRunner(
         {
             _passed.AddRange(runs);
         }
-        else if (decisive is not null && attempt.IsKeptBy(decisive.Batch) == true && IsExact(attempt, decisive.Batch.LastId))
+        else if (decisive is not null && attempt.IsKeptBy(decisive.Batch) == true && IsExact(attempt, decisive.Batch))
         {
             Keep([.. _passed, .. runs]);
         }
@@ -101,7 +102,7 @@ internal sealed class MigrationRunner(
     }
 
     /// <summary>Applies the entry that raises the version. It migrates the state, unless an attempt has done so.</summary>
-    public void Raise(int previous, int current, EntryId entry)
+    public void Raise(int previous, int current, VersionRaise entry)
     {
         if (machine.Mode.State is ApplyState.Raising)
         {
@@ -145,10 +146,10 @@ internal sealed class MigrationRunner(
         IsMove(attempt) && features.Rules.Version >= machine.Typed!.Movable!.LastVersionInMemory;
 
     /// <summary>Runs the application's code for a raise. This part can still be undone.</summary>
-    private void Migrate(int previous, int current, EntryId entry)
+    private void Migrate(int previous, int current, VersionRaise entry)
     {
         using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
-        using IDisposable? mark = context.Self.Crashes?.WatchMigration(current, entry);
+        using IDisposable? mark = context.Self.Crashes?.WatchMigration(current, entry.Id);
         if (stored.Move.IsDue(current))
         {
             stored.Move.Prepare(previous, current, entry);
@@ -189,7 +190,7 @@ internal sealed class MigrationRunner(
     /// <summary>Hashes the migrated state. The basis covers the earlier state and the random seed: only equal inputs must agree.</summary>
     private Witness? ResultOf(MigrationAttempt attempt, Witness before) =>
         TryHash(machine.Store ?? (IsMove(attempt) ? machine.Typed!.Movable!.Store : null)) is { } after
-            ? after with { Basis = after.Basis + Fnv.Hash($"{before} {attempt.Raise}") }
+            ? after with { Basis = after.Basis + Fnv.Hash($"{before} {attempt.Raise.Id}") + (ulong)attempt.Raise.Seed }
             : null;
 
     /// <summary>Hashes the store, or without one the state in memory. Null if states are not compared.</summary>
@@ -210,9 +211,14 @@ internal sealed class MigrationRunner(
     }
 
     /// <summary>True if the result is what a replay of this raise would give, and no feature has to see the state before it.</summary>
-    private bool IsExact(MigrationAttempt attempt, EntryId raise) =>
-        (raise == attempt.Raise || (machine.Store is null && !IsMove(attempt)) || Store is { HasRaiseUsedEntry: false })
-        && features.State.PauseWithin(machine.Applied.Next, raise.Index) == raise.Index;
+    private bool IsExact(MigrationAttempt attempt, EntryBatch batch)
+    {
+        VersionRaise raise = new(batch.LastId, LogRules.Of(batch)!.Seed);
+        bool isInMemory = machine.Store is null && !IsMove(attempt);
+        bool ignoresEntry = isInMemory || (Store is { HasRaiseUsedEntry: false } && raise.Format == attempt.Raise.Format);
+        return (raise == attempt.Raise || ignoresEntry)
+            && features.State.PauseWithin(machine.Applied.Next, batch.LastIndex) == batch.LastIndex;
+    }
 
     private void Keep(ApplyRun[] runs)
     {

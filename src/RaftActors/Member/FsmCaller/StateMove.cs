@@ -45,7 +45,7 @@ internal sealed class StateMove(
     }
 
     /// <summary>Imports the state in an open batch of a new store. The member stays in memory, also if this throws.</summary>
-    public void Prepare(int previous, int current, EntryId entry)
+    public void Prepare(int previous, int current, VersionRaise entry)
     {
         MemberStore store = Movable.Store;
         _begunAt = context.Clock.Now;

@@ -168,7 +168,8 @@ internal sealed class MemberBootstrap(
                 string folder = states is null
                     ? throw new NotSupportedException("the state machine keeps its state on disk. Set raft-actors.state-directory")
                     : Path.Combine(StoreFolder.PathOf(states, options.Id, options.NodeId), "bootstrap");
-                await StoreBootstrap.SaveAsync(machine, folder, Last, content, cancellation).ConfigureAwait(false);
+                bool isAlone = membership.Members.Length == 1;
+                await StoreBootstrap.SaveAsync(machine, folder, Last, isAlone, content, cancellation).ConfigureAwait(false);
             }
             else
             {

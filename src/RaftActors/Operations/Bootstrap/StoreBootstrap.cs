@@ -5,6 +5,7 @@ using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Members.Snapshots;
+using RaftActors.Internal.Scheduling;
 using RaftActors.Threads;
 
 namespace RaftActors.Internal.Operations.Bootstrap;
@@ -18,9 +19,11 @@ internal static class StoreBootstrap
     /// <param name="machine">A typed state machine with a store.</param>
     /// <param name="folder">The temporary store's. It is deleted before and afterwards.</param>
     /// <param name="last">The entry that the snapshot stands for.</param>
+    /// <param name="isAlone">False if other members make the same snapshot on their own, and so share no secret seed.</param>
     /// <param name="content">Gets the snapshot.</param>
     /// <param name="cancellation">Cancels the copy.</param>
-    public static async Task SaveAsync(IStateMachine machine, string folder, EntryId last, Stream content, CancellationToken cancellation)
+    public static async Task SaveAsync(
+        IStateMachine machine, string folder, EntryId last, bool isAlone, Stream content, CancellationToken cancellation)
     {
         ITypedMachine typed = (ITypedMachine)machine;
 
@@ -48,9 +51,16 @@ internal static class StoreBootstrap
             store.BeginBatch();
 
             // No clock, because every member must get the same state.
-            store.BeginVersionRaise(last, time: 0);
+            store.BeginVersionRaise(last, time: 0, isAlone ? RaftRandomness.SystemSecret() : 0);
             machine.OnVersionRaised(0, rules.Version);
             store.EndCommand(keepChanges: true);
+            if (!isAlone && store.Queries is IMigrationStore { HasRaiseCalledRandom: true })
+            {
+                throw new NotSupportedException(
+                    "OnVersionRaised uses random() or randomblob(), perhaps in a default or trigger. Members that are bootstrapped "
+                    + "separately share no secret, so anybody could compute those values. Bootstrap one member, and add the others");
+            }
+
             store.Put([RecordKeys.Rules], rules.Encode());
             store.CommitBatch(new StorePosition(default, 0, last));
         }

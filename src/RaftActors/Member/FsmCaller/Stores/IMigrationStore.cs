@@ -3,8 +3,11 @@ namespace RaftActors.Internal.Members.FsmCaller.Stores;
 /// <summary>An <see cref="IStateStore"/> that can be read during a migration, and can undo one that has succeeded.</summary>
 internal interface IMigrationStore
 {
-    /// <summary>The last raise has derived data from the ID of its entry.</summary>
+    /// <summary>The last raise has derived data from the ID or the seed of its entry.</summary>
     bool HasRaiseUsedEntry { get; }
+
+    /// <summary>The SQL of the last raise has called a function for random numbers. Generated keys do not count.</summary>
+    bool HasRaiseCalledRandom { get; }
 
     /// <summary>A raise is interrupted as soon as this holds; null for never.</summary>
     void InterruptRaiseWhen(Func<bool>? isCancelled);

@@ -8,6 +8,9 @@ internal interface IOperatedStore
     /// <summary>The typed format of the next commands. What an earlier release refuses stays refused under its format.</summary>
     void UseFormat(byte format);
 
+    /// <summary>The secret from which the random numbers of the next command or raise follow. It holds only for that one.</summary>
+    void UseSeed(UInt128 seed);
+
     /// <summary>The effective state machine version of the next commands, which may decide what an operator's SQL means.</summary>
     void UseVersion(int version);
 

@@ -15,6 +15,9 @@ internal interface IStateInSqlite
     /// </summary>
     bool RunsOnlySql { get; }
 
+    /// <summary>False if its commands and migrations draw no random numbers, or bring their own seeds.</summary>
+    bool NeedsSeeds { get; }
+
     /// <summary>The limit on the work of a command.</summary>
     long MaxCommandSteps { get; }
 

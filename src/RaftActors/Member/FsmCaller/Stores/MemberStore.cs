@@ -1,4 +1,5 @@
 using RaftActors.Features.Tables;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Resources;
@@ -276,16 +277,29 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         CallEngine(0, static (engine, _) => engine.BeginBatch());
     }
 
-    /// <summary>Begins one command within the open batch, with its entry's ID and its replicated time in UTC ticks.</summary>
-    public void BeginCommand(EntryId id, long time) =>
+    /// <summary>Begins one command within the open batch, with its entry's ID, its replicated time in UTC ticks, and its seed.</summary>
+    public void BeginCommand(EntryId id, long time, UInt128 seed = default)
+    {
+        Operated?.UseSeed(seed);
         CallEngine((id, time), static (engine, entry) => engine.BeginCommand(entry.id, new DateTimeOffset(entry.time, TimeSpan.Zero)));
+    }
+
+    /// <summary>Begins the migration for an entry of the log, under the typed format of that entry.</summary>
+    public void BeginVersionRaise(VersionRaise raise, long time)
+    {
+        Operated?.UseFormat(raise.Format);
+        BeginVersionRaise(raise.Id, time, raise.Seed);
+    }
 
     /// <summary>
-    /// Begins the migration to a new version of the state machine within the open batch, with its entry's ID and its replicated time in UTC
-    /// ticks.
+    /// Begins the migration to a new version of the state machine within the open batch, with its entry's ID, its replicated time in UTC
+    /// ticks, and its seed.
     /// </summary>
-    public void BeginVersionRaise(EntryId id, long time) =>
+    public void BeginVersionRaise(EntryId id, long time, UInt128 seed = default)
+    {
+        Operated?.UseSeed(seed);
         CallEngine((id, time), static (engine, entry) => engine.BeginVersionRaise(entry.id, new DateTimeOffset(entry.time, TimeSpan.Zero)));
+    }
 
     /// <summary>
     /// Asks the engine whether an exception of a command is a rejection, such as a violated constraint. Returns its message, or null if it

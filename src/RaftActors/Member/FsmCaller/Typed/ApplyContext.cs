@@ -149,7 +149,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         int version,
         bool isWanted,
         long? time = null,
-        byte flags = 0)
+        byte flags = 0,
+        UInt128 seed = default)
         where TCommand : notnull
     {
         Stage = ApplyStage.Decoding;
@@ -159,7 +160,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         }
 
         TCommand command = (TCommand)codec.DecodeCommand(encoded);
-        Begin(id, version, time, flags);
+        Begin(id, version, time, flags, seed);
         Undo?.Remember(machine);
         byte[]? reply = null;
         try
@@ -201,7 +202,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         (ReadOnlyMemory<byte> change, bool isSql) = OperatorChange.Decode(envelope.Command);
         RefusedTimers = null;
         Outcome = default;
-        Begin(id, version, time, envelope.Flags);
+        Begin(id, version, time, envelope.Flags, envelope.Seed);
         byte[]? reply = null;
         try
         {
@@ -339,7 +340,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     }
 
     /// <summary>Resets the context for a new command, and begins that command in the store, so that it can be undone alone.</summary>
-    private void Begin(EntryId id, int version, long? time, byte flags)
+    private void Begin(EntryId id, int version, long? time, byte flags, UInt128 seed)
     {
         Id = id;
         Version = version;
@@ -349,7 +350,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         _events.Clear();
         _withheldEventTypes.Clear();
         Events = null;
-        store?.BeginCommand(id, time ?? 0);
+        store?.BeginCommand(id, time ?? 0, seed);
         _isApplying = true;
         Stage = ApplyStage.Handling;
     }

@@ -93,7 +93,8 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     /// On the leader: adds the replicated time to a command that needs it, so that all members apply the command with the same time. Any
     /// other entry is returned unchanged.
     /// </summary>
-    public ProposedEntry Stamp(ProposedEntry entry) => features.Admission.Stamp(entry);
+    public ProposedEntry Stamp(ProposedEntry entry) =>
+        features.Admission.Stamp(entry, isOperatorSql: machine.Traits.RunsOnlySql && OperatorChange.IsIn(entry.Data));
 
     /// <summary>
     /// Returns the refusal of a command that must stay out of the log, for example because it has no handler or needs a version that is not
