@@ -31,7 +31,9 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
 
         await RollAsync(EarlierVersion.Latest, hasLargeWrites: true);
 
+        await ToolAsync("\"rollback_possible\":true", "status", "--json");
         await WriteDuringAsync(ToolAsync("", "finalize"), All);
+        await ToolAsync("\"rollback_possible\":false", "status", "--json");
         await AssertStatesAsync();
     }
 

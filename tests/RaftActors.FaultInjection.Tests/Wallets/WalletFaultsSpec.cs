@@ -131,7 +131,8 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
 
     private async Task RollAsync(EarlierVersion release, string project)
     {
-        using WalletNodes nodes = new(output);
+        // A finalized upgrade could not be rolled back.
+        using WalletNodes nodes = new(output) { Hocon = "raft-actors.finalize = manual" };
         (string today, string earlier) = (nodes.Program, await release.BuildAsync(project));
         nodes.Program = earlier;
         await nodes.StartAsync(Voters);

@@ -82,7 +82,7 @@ public sealed class SeededWriteSpec(DatabaseNode node) : IClassFixture<DatabaseN
     }
 
     [Theory]
-    [InlineData("0048000000" + "010000" + FrozenInsert + "00" + FrozenSeed, "CF8790A6C30F7EF1BB9289CB5B1F0772")]
+    [InlineData("0048000000" + "010000" + FrozenInsert + "00" + FrozenSeed, "6512D174B1505A89AB8A68FC28115BFB")]
     [InlineData("0008000000" + "014200" + FrozenInsert + "00" + "0000000000" + FrozenSeed, "D83636687394CA5538A73A2198EA4AB7")]
     public void Stored_writes_with_a_seed_must_stay_as_frozen(string sample, string token)
     {

@@ -28,7 +28,7 @@ public interface IStateStore : IDisposable
     void BeginBatch();
 
     /// <summary>The state machine is about to apply a command. Only until the end of it may it write.</summary>
-    /// <param name="id">The entry. It is the same on every member, so it can seed random numbers.</param>
+    /// <param name="id">The entry. It is the same on every member, so it can seed random numbers that are no secret.</param>
     /// <param name="now">The replicated time, for anything that would otherwise read a clock.</param>
     void BeginCommand(EntryId id, DateTimeOffset now);
 

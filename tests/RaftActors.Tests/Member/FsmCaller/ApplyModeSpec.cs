@@ -16,7 +16,7 @@ namespace RaftActors.Tests.Members.FsmCaller;
 public sealed class ApplyModeSpec
 {
     private static readonly CommandFailure Command = Blank<CommandFailure>();
-    private static readonly MigrationAttempt Attempt = new(2, EntryId.Zero);
+    private static readonly MigrationAttempt Attempt = new(2, new(EntryId.Zero, Seed: 0));
     private static readonly Exception Cause = new InvalidOperationException();
 
     private static readonly (string Name, Func<ApplyMode, ApplyMode> Make)[] Transitions =
