@@ -1,10 +1,11 @@
+using Akka.Hosting;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
-using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Hosting;
 using RaftActors.Hosting;
@@ -25,9 +26,11 @@ public static class RaftDatabaseExtensions
     /// <param name="name">The database's name, the same on every node. To rename it, keep its <see cref="RaftStreamOptions.Id"/>.</param>
     /// <param name="importFrom">
     /// The path or connection string of a SQLite file that a new database starts from; null to start empty. The file is read once, and
-    /// never changed. Outside of development, a new database does not start without it.
+    /// never changed. Outside of development, a new database does not start without it. The keywords <c>Foreign Keys</c>,
+    /// <c>Recursive Triggers</c> and <c>Default Timeout</c> apply to all connections to the database, for as long as they stand here.
     /// </param>
     /// <param name="configure">Changes the options of the database's stream; null for the defaults.</param>
+    /// <exception cref="ArgumentException">The connection string has a keyword that cannot be honored, such as a password.</exception>
     public static IServiceCollection AddRaftDatabase(
         this IServiceCollection services, string name, string? importFrom = null, Action<RaftStreamOptions>? configure = null)
     {
@@ -38,14 +41,16 @@ public static class RaftDatabaseExtensions
             throw new ArgumentException($"RaftActors uses the name \"{name}\" itself. Choose another.", nameof(name));
         }
 
-        string? file = string.IsNullOrWhiteSpace(importFrom) ? null : PathIn(importFrom);
+        ImportSource? source = string.IsNullOrWhiteSpace(importFrom) ? null : ImportSource.Parse(importFrom);
         AddKeyStore(services.AddRaftStartupLock());
         AkkaAdditions.AddStream(services, name, (akka, provider) => akka.WithRaftStream<RaftDatabase>(name, stream =>
         {
+            KeywordsIn(akka).ByDatabase[name] = source?.Keywords ?? default;
+
             // A developer's fresh clone has no such file.
-            if (file is not null && (File.Exists(file) || !provider.GetRequiredService<IHostEnvironment>().IsDevelopment()))
+            if (source is not null && (File.Exists(source.File) || !provider.GetRequiredService<IHostEnvironment>().IsDevelopment()))
             {
-                stream.ImportFrom(file, version: 1);
+                stream.ImportFrom(source.File, version: 1);
             }
 
             configure?.Invoke(stream);
@@ -54,9 +59,9 @@ public static class RaftDatabaseExtensions
     }
 
     /// <summary>
-    /// Runs start-up code on one node at a time: from its first use of a replicated database until its host has started. So code such as
-    /// <c>if (!db.Products.Any()) Seed();</c> seeds once. Running nodes do not wait for it, and a node that dies or hangs loses its turn.
-    /// <see cref="AddRaftDatabase"/> includes this.
+    /// Runs start-up code on one node at a time: all code until the host has started, and what <c>Program.cs</c> does right after.
+    /// So code such as <c>if (!db.Products.Any()) Seed();</c> seeds once. Requests do not wait for it, and a node that dies or hangs loses
+    /// its turn. <see cref="AddRaftDatabase"/> includes this.
     /// </summary>
     /// <param name="services">The application's services.</param>
     public static IServiceCollection AddRaftStartupLock(this IServiceCollection services)
@@ -92,17 +97,14 @@ public static class RaftDatabaseExtensions
     private static void AddOwnDatabase(IServiceCollection services, string name) =>
         AkkaAdditions.AddStream(services, name, (akka, _) => akka.WithRaftStream<RaftDatabase>(name));
 
-    private static string PathIn(string importFrom)
+    private static DeclaredKeywords KeywordsIn(AkkaConfigurationBuilder akka)
     {
-        try
+        if (akka.Setups.OfType<DeclaredKeywords>().FirstOrDefault() is not { } declared)
         {
-            return importFrom.Contains('=', StringComparison.Ordinal) && new SqliteConnectionStringBuilder(importFrom).DataSource
-                is { Length: > 0 } path ? path : importFrom;
+            declared = new();
+            akka.AddSetup(declared);
         }
-        catch (ArgumentException)
-        {
-            // It is a path with an equals sign.
-            return importFrom;
-        }
+
+        return declared;
     }
 }

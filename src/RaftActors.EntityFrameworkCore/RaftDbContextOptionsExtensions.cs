@@ -12,7 +12,8 @@ public static class RaftDbContextOptionsExtensions
 {
     /// <summary>
     /// The context reads this node's replica of the database, and its writes are replicated. If it is used before the host has started,
-    /// it starts the stream and waits for a majority of the nodes.
+    /// it starts the stream and waits for a majority of the nodes. It replaces the file of an earlier <c>UseSqlite</c>, and keeps that
+    /// call's keywords <c>Foreign Keys</c>, <c>Recursive Triggers</c>, <c>Default Timeout</c> and <c>Mode=ReadOnly</c>.
     /// </summary>
     /// <param name="options">
     /// The context's options. Without the application's services, as in <c>OnConfiguring</c> of a context that is created with
@@ -85,6 +86,9 @@ public static class RaftDbContextOptionsExtensions
         RelationalOptionsExtension earlier = RelationalOptionsExtension.Extract(options.Options);
         if (earlier.Connection is not ReplicatedConnection shared || shared.Name != extension.Name)
         {
+            extension.Keywords = ConnectionKeywords.Parse(earlier.Connection?.ConnectionString ?? earlier.ConnectionString) is { } ofFile
+                ? ConnectionKeywords.Of(ofFile)
+                : options.Options.FindExtension<ReplicatedExtension>()?.Keywords ?? default;
             options.UseSqlite(ConnectionStrings.Of(extension.Name));
         }
 

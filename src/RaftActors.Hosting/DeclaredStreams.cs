@@ -123,6 +123,8 @@ internal sealed class DeclaredStreams : Setup
             FirstKeyIn = new FirstKey(services).TakeFor,
             Declared = _classes,
             Successor = () => Application?.SuccessorOf(system),
+            IsEarly = () => Application?.IsEarly(ApplicationNode.Of(system)) == true,
+            Phase = Application?.Phase,
         };
 
         async Task<RaftStream> StartAsync()

@@ -19,7 +19,7 @@ namespace RaftActors.Hosting;
 
 /// <summary>
 /// Lets the .NET host decide the order of a stop: readiness fails and leaderships move when it is told to stop, then it stops Kestrel and
-/// the other hosted services, and the actor system last.
+/// the other hosted services, and the actor system last: with <see cref="Applications.NodeHost"/>, even after <c>ApplicationStopped</c>.
 /// </summary>
 /// <remarks>
 /// It is an extension of the actor system, not a hosted service, because <c>WithRaft</c> and <c>WithRaftClient</c> run when the container
@@ -69,6 +69,7 @@ internal sealed class HostShutdown : IExtension
     /// <summary>
     /// The host stops its services in the reverse order of an array that the container has cached, and has no API to change that order.
     /// This runs while Akka starts, so the host has already passed the elements that move, and they still start as registered.
+    /// Akka's own service is replaced with its decorator, which puts off the stop.
     /// </summary>
     private void StopAkkaLast()
     {
@@ -79,13 +80,19 @@ internal sealed class HostShutdown : IExtension
 
         IHostedService[] services = HostedServices();
         int akka = Array.FindIndex(services, service => service is AkkaHostedService or AkkaStart);
-        if (akka > 0 && ReferenceEquals(services, HostedServices()))
+        if (akka < 0 || services[akka] is AkkaStart { StopsLast: true })
         {
-            IHostedService[] reordered = [services[akka], .. services[..akka]];
+            return;
+        }
+
+        if (ReferenceEquals(services, HostedServices()))
+        {
+            IHostedService last = services[akka] is AkkaHostedService own ? new AkkaStart(own, _services) : services[akka];
+            IHostedService[] reordered = [last, .. services[..akka]];
             reordered.CopyTo(services, 0);
             CheckOrderOfStop(reordered[1..]);
         }
-        else if (akka > 0 && Array.FindAll(services[..akka], service => service is not TestHostScope) is [_, ..] tooLate)
+        else if (Array.FindAll(services[..akka], service => service is not TestHostScope) is [_, ..] tooLate)
         {
             HostLogLines.StopTooLate(Logging.GetLogger(_system, this), tooLate.Select(service => service.GetType().Name));
         }

@@ -16,6 +16,9 @@ internal sealed class ReplicatedCommand : TextCommand
     /// </summary>
     private ReplicatedReader? _reader;
 
+    /// <summary>The value of <see cref="CommandTimeout"/>; null while the default of the connection applies.</summary>
+    private int? _timeout;
+
     /// <summary>Always <see cref="CommandType.Text"/>. Setting another type throws, because SQLite has no stored procedures.</summary>
     public override CommandType CommandType
     {
@@ -33,7 +36,11 @@ internal sealed class ReplicatedCommand : TextCommand
     /// How many seconds the command waits for the other nodes and for the write lock; 0 for no limit. As on a plain file, it does not limit
     /// a running query.
     /// </summary>
-    public override int CommandTimeout { get; set; } = CallContext.DefaultSeconds;
+    public override int CommandTimeout
+    {
+        get => _timeout ?? (DbConnection as ReplicatedConnection)?.KnownKeywords.Timeout ?? CallContext.DefaultSeconds;
+        set => _timeout = value;
+    }
 
     /// <summary>Runs the text to its end, and returns the number of changed rows. It blocks while it waits for the cluster.</summary>
     public override int ExecuteNonQuery() => ChangesOf(CallContext.ResultOf(ExecuteAsync(default, isAsync: false, default)));
@@ -81,7 +88,7 @@ internal sealed class ReplicatedCommand : TextCommand
             throw new InvalidOperationException("The command's transaction has ended, or belongs to another connection.");
         }
 
-        CallContext call = CallContext.Begin(isAsync, CommandTimeout, token);
+        CallContext call = connection.BeginCall(isAsync, _timeout, token);
         StateParameters parameters = connection.NextResult is null ? ClientParameters.Resolve(CommandText, Arguments) : Arguments;
         bool closesConnection = behavior.HasFlag(CommandBehavior.CloseConnection);
         ReplicatedReader reader = await connection.ExecuteAsync(CommandText, parameters, closesConnection, call).ConfigureAwait(false);

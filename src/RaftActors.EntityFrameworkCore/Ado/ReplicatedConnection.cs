@@ -5,6 +5,7 @@ using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Texts;
 using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Internal.Members;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Native;
@@ -22,7 +23,9 @@ namespace RaftActors.EntityFrameworkCore.Ado;
 /// Resolves the name to the database. It is called at the first use, so that a context which only builds its model needs no node.
 /// </param>
 /// <param name="timeout">Returns the context's command timeout in seconds; null for the default.</param>
-internal sealed class ReplicatedConnection(string name, string owner, Func<string, DatabaseSource> find, Func<int?> timeout)
+/// <param name="keywords">The keywords from the context's options. They take precedence over those of the database's declaration.</param>
+internal sealed class ReplicatedConnection(
+    string name, string owner, Func<string, DatabaseSource> find, Func<int?> timeout, ConnectionKeywords keywords = default)
     : DbConnection
 {
     /// <summary>The open readers of this connection. Each removes itself when it is closed.</summary>
@@ -51,6 +54,12 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
     private ConnectionState _state;
 
+    /// <summary>
+    /// True if the keywords have been applied since the connection was last opened. That waits for its first use, because the database's
+    /// own keywords are known only to its node.
+    /// </summary>
+    private bool _hasAppliedKeywords;
+
     /// <summary>The name of the DbContext, or of whatever else has created the connection, for health warnings and log lines.</summary>
     public string Owner => owner;
 
@@ -68,6 +77,9 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     /// never passes to another host with a database of the same name.
     /// </summary>
     public DatabaseSource Source => _source ??= find(Name);
+
+    /// <summary>The connection's keywords, without those of its database until <see cref="Source"/> has been looked up.</summary>
+    public ConnectionKeywords KnownKeywords => keywords.Or(_source?.Keywords ?? default);
 
     /// <summary>True while the connection has an open transaction, whether ADO.NET or SQL has begun it.</summary>
     public bool IsInTransaction => Transactions.Current is not null;
@@ -130,6 +142,9 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
     protected override DbProviderFactory DbProviderFactory => RaftProviderFactory.Instance;
 
+    /// <summary>The connection's keywords with those of its database, which this looks up.</summary>
+    private ConnectionKeywords Keywords => Name.Length == 0 ? keywords : keywords.Or(Source.Keywords);
+
     /// <summary>Splits command texts into SQL, pragmas and transaction statements, and runs those.</summary>
     private TextRunner Texts => _texts ??= new(this);
 
@@ -168,11 +183,26 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
             last.Discard();
         }
 
+        _hasAppliedKeywords = false;
         ChangeState(ConnectionState.Closed);
     }
 
+    /// <inheritdoc cref="ClientState.EndScript"/>
+    public void EndScript()
+    {
+        ClientState.EndScript();
+        _hasAppliedKeywords = false;
+    }
+
     /// <summary>Creates the context of a call that begins now, with the command timeout of this connection's DbContext.</summary>
-    public CallContext BeginCall(bool isAsync, CancellationToken token = default) => CallContext.Begin(isAsync, timeout(), token);
+    public CallContext BeginCall(bool isAsync, CancellationToken token = default) => BeginCall(isAsync, timeout(), token);
+
+    /// <summary>
+    /// Creates the context of a call with its own timeout; null for the connection's default. In a callback of the host's stop, even an
+    /// asynchronous call blocks, as all calls on a plain file do: nobody awaits such a callback, so the process would end first.
+    /// </summary>
+    public CallContext BeginCall(bool isAsync, int? seconds, CancellationToken token) =>
+        CallContext.Begin(isAsync && !HostPhase.IsInStopCallback, seconds ?? Keywords.Timeout, token);
 
     /// <summary>
     /// Runs migration work under the write lock, so that no other writer interleaves with it. Within a transaction, which has the lock
@@ -220,13 +250,24 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     public async ValueTask<ReplicatedReader> ExecuteAsync(string sql, StateParameters parameters, bool closesConnection, CallContext call)
     {
         CheckOpen();
+        ApplyKeywords();
         call.Token.ThrowIfCancellationRequested();
         using IDisposable? running = _client?.Startup?.BeginCall();
         Func<ValueTask<StepResult>>? nextResult = NextResult;
         NextResult = null;
-        ReplicatedReader reader = nextResult is not null
-            ? ReaderOf(await nextResult().ConfigureAwait(false))
-            : await Texts.RunAsync(sql, parameters, call).ConfigureAwait(false);
+        ReplicatedReader reader;
+        try
+        {
+            reader = nextResult is not null
+                ? ReaderOf(await nextResult().ConfigureAwait(false))
+                : await Texts.RunAsync(sql, parameters, call).ConfigureAwait(false);
+        }
+        catch (RaftActorsException e)
+        {
+            FailedCalls.Report(e);
+            throw;
+        }
+
         _readers.Add(reader);
         reader.Connection = this;
         reader.OnClosed = closed =>
@@ -243,15 +284,21 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     /// <summary>
     /// Runs SQL statements: in the open transaction if there is one, and otherwise as a query or as a write of their own.
     /// </summary>
-    public ValueTask<ReplicatedReader> RunAsync(SqlText text, StateParameters parameters, CallContext call) =>
-        Transactions.Current is { } transaction
+    public ValueTask<ReplicatedReader> RunAsync(SqlText text, StateParameters parameters, CallContext call)
+    {
+        if (IsInTransaction && !text.IsWrite)
+        {
+            _client?.Startup?.OnQuery();
+        }
+
+        return Transactions.Current is { } transaction
             ? new(transaction.Execute(text, parameters, call.Token))
             : ExecuteAloneAsync(text, parameters, call);
+    }
 
     /// <summary>
     /// Returns the database's client, and the call to continue with. It connects at the first use, after the member has stopped, and each
-    /// time while the host is starting and its code needs the start-up lock. Connecting may wait for the node's start, so the call's
-    /// timeout then begins again.
+    /// time for code that needs the start-up lock. Connecting may wait for the node's start, so the call's timeout then begins again.
     /// </summary>
     /// <remarks>A node that start-up code has started stops when that of the host replaces it.</remarks>
     public async ValueTask<(DatabaseClient Client, CallContext Call)> ConnectAsync(CallContext call)
@@ -304,8 +351,9 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     /// <summary>Forgets the shared read view, so that the next query opens a new one and sees what the transaction has committed.</summary>
     public void OnTransactionEnded() => _view = null;
 
-    protected override DbCommand CreateDbCommand() =>
-        new ReplicatedCommand { Connection = this, CommandTimeout = timeout() ?? CallContext.DefaultSeconds };
+    protected override DbCommand CreateDbCommand() => timeout() is { } seconds
+        ? new ReplicatedCommand { Connection = this, CommandTimeout = seconds }
+        : new ReplicatedCommand { Connection = this };
 
     /// <summary>
     /// Begins a transaction, and blocks until it has the write lock. The isolation level is ignored: all transactions are serializable.
@@ -334,10 +382,19 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     private static ReplicatedReader ReaderOf(StepResult result) => new(new ResultReader(result.ThrowIfFailed()));
 
     /// <summary>Checks that the connection is usable, and begins the transaction that <c>BeginTransaction</c> returns.</summary>
-    private ValueTask<ConnectionTransaction> BeginAsync(CallContext call)
+    private async ValueTask<ConnectionTransaction> BeginAsync(CallContext call)
     {
         CheckOpen();
-        return Transactions.BeginAsync(call);
+        ApplyKeywords();
+        try
+        {
+            return await Transactions.BeginAsync(call).ConfigureAwait(false);
+        }
+        catch (RaftActorsException e)
+        {
+            FailedCalls.Report(e);
+            throw;
+        }
     }
 
     /// <summary>
@@ -351,6 +408,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         // Temporary tables exist only in a draft, so a query of them takes the way of a write that changes nothing.
         if (!text.IsWrite && !ClientState.NeedsTemporary(text.Sql))
         {
+            client.Startup?.OnQuery();
+
             // A query shares the view only with a reader that is within its rows, as it would share a snapshot on a plain file.
             if (_view?.Serves(ClientState.Functions) != true || !_readers.Exists(open => open.IsReading(_view)))
             {
@@ -403,6 +462,16 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         if (_state != ConnectionState.Open)
         {
             throw new InvalidOperationException("The connection is not open.");
+        }
+    }
+
+    /// <summary>Gives the connection the options of its keywords, at its first use after it was opened.</summary>
+    private void ApplyKeywords()
+    {
+        if (!_hasAppliedKeywords)
+        {
+            Keywords.ApplyTo(ClientState);
+            _hasAppliedKeywords = true;
         }
     }
 

@@ -155,6 +155,11 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
             await transaction.CommitAsync(call).ConfigureAwait(false);
             isCommitted = true;
         }
+        catch (RaftActorsException e)
+        {
+            FailedCalls.Report(e);
+            throw;
+        }
         finally
         {
             if (transaction.HasEnded)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host.Restores;
@@ -26,10 +27,9 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     private static readonly ConditionalWeakTable<StreamLink, DatabaseClient> Clients = [];
 
     /// <summary>
-    /// The one start-up lock of each actor system, which all its databases share. It lets only one node at a time use its databases before
-    /// its host has started.
+    /// The one start-up lock of each application, which all its databases share, and which outlasts a node that start-up code has started.
     /// </summary>
-    private static readonly ConditionalWeakTable<ActorSystem, StartupLock> StartupLocks = [];
+    private static readonly ConditionalWeakTable<HostPhase, StartupLock> StartupLocks = [];
 
     /// <summary>
     /// The source that <see cref="Choose"/> has selected for the current asynchronous flow; null if none. A connection that has only a name
@@ -70,14 +70,36 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     /// <summary>The migrations that a restore has undone, and that this node must not repeat until an operator releases them.</summary>
     public MigrationHolds Holds => MigrationHolds.Of(system);
 
+    /// <summary>The keywords that the database's declaration asks of each connection.</summary>
+    public ConnectionKeywords Keywords { get; } =
+        system.Settings.Setup.Get<DeclaredKeywords>() is { HasValue: true } all ? all.Value.ByDatabase.GetValueOrDefault(name) : default;
+
+    /// <summary>Cancelled when the host is told to stop.</summary>
+    public CancellationToken HostStopping => hosted.HostStopping;
+
+    /// <summary>True if start-up code has started this node, so that the host's own will replace it.</summary>
+    public bool IsEarly => hosted.IsEarly?.Invoke() == true;
+
+    /// <summary>The source of the same database on the node that replaces this one; null if there is none.</summary>
+    public DatabaseSource? Successor => hosted.Successor?.Invoke() is { } successor ? GetOrStart(successor, name) : null;
+
     private string Name => name;
+
+    private HostedStreams.Started Hosted => hosted;
 
     /// <summary>True if the stream belongs to a .NET host that has not finished starting, so the caller counts as start-up code.</summary>
     private bool IsHostStarting => hosted.HostStarted is { CanBeCanceled: true, IsCancellationRequested: false };
 
-    /// <summary>Creates the source for a stream that the application has started itself. It has no host, and so no start-up lock.</summary>
-    public static DatabaseSource Of(RaftStream stream, ActorSystem system) =>
-        new(system, DatabaseClient.NameOf(stream), new(Task.FromResult(stream), default, default));
+    /// <summary>
+    /// Creates the source for a stream that runs already, such as a catalog's tenant. It shares the start-up lock if its node has one.
+    /// </summary>
+    public static DatabaseSource Of(RaftStream stream, ActorSystem system)
+    {
+        HostedStreams.Started started = TryGetOrStart(system, OwnDatabases.Startup)?.Hosted is { } host
+            ? host with { Stream = Task.FromResult(stream), FirstKeyIn = null, Successor = null }
+            : new(Task.FromResult(stream), default, default);
+        return new(system, DatabaseClient.NameOf(stream), started);
+    }
 
     /// <summary>Finds the source of a declared database by its name, and starts its stream if that is not running yet.</summary>
     /// <param name="services">The application's services; null to look for the database in all hosts of this process.</param>
@@ -113,22 +135,22 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     public void Choose() => Chosen.Value = this;
 
     /// <summary>
-    /// Returns the database's client once the database has answered a read. Before the host has started, this also waits for the
+    /// Returns the database's client once the database has answered a read. For start-up code, this also waits for the
     /// <see cref="StartupLock"/>, if the application has one. If the node was replaced, it connects to the successor.
     /// </summary>
     /// <param name="call">The call that needs the database.</param>
     /// <param name="isMigration">
-    /// True waits without a timeout, as does any call before the host has started: the peers may start later.
+    /// True waits without a timeout, as does any call of start-up code: the peers may start later.
     /// </param>
     public async ValueTask<DatabaseClient> ConnectAsync(CallContext call, bool isMigration)
     {
-        call = isMigration || IsHostStarting ? call.Restart(CallContext.Unlimited) : call;
         StartupLock? startup = PrepareStartup();
+        call = isMigration || IsHostStarting || startup is not null ? call.Restart(CallContext.Unlimited) : call;
         using IDisposable? waiting = startup?.BeginCall();
         DatabaseClient client = await ClientAsync(call).ConfigureAwait(false);
-        if (client.HasStopped && hosted.Successor?.Invoke() is { } successor)
+        if (client.HasStopped && Successor is { } successor)
         {
-            return await GetOrStart(successor, name).ConnectAsync(call, isMigration).ConfigureAwait(false);
+            return await successor.ConnectAsync(call, isMigration).ConfigureAwait(false);
         }
 
         startup?.LastRequestedDatabase = client;
@@ -137,10 +159,11 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
             await AwaitAnswerAsync(client, call, givesUp: static () => false).ConfigureAwait(false);
         }
 
+        // Also for other callers, because start-up code may use their connection next, as in a pool of contexts.
+        client.Startup = OwnDatabases.Contains(name) ? null : FindStartupLock();
         if (startup is { IsActive: true } && !OwnDatabases.Contains(name))
         {
-            client.Startup = startup;
-            await startup.EnterAsync(client, call).ConfigureAwait(false);
+            await startup.EnterAsync(GetOrStart(system, OwnDatabases.Startup), client, call).ConfigureAwait(false);
         }
 
         return client;
@@ -217,9 +240,19 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     /// Returns the cached source of a database in an actor system. The first call starts its stream, or throws if no such stream is
     /// declared.
     /// </summary>
-    private static DatabaseSource GetOrStart(ActorSystem system, string name) =>
-        ByName.GetValue(system, static _ => new(StringComparer.Ordinal)).GetOrAdd(
-            name, static (name, system) => new(system, name, HostedStreams.Start(system, name) ?? throw NotDeclared(name)), system);
+    private static DatabaseSource GetOrStart(ActorSystem system, string name) => TryGetOrStart(system, name) ?? throw NotDeclared(name);
+
+    /// <summary>As <see cref="GetOrStart"/>, but null if no such stream is declared.</summary>
+    private static DatabaseSource? TryGetOrStart(ActorSystem system, string name)
+    {
+        ConcurrentDictionary<string, DatabaseSource> known = ByName.GetValue(system, static _ => new(StringComparer.Ordinal));
+        if (known.TryGetValue(name, out DatabaseSource? source))
+        {
+            return source;
+        }
+
+        return HostedStreams.Start(system, name) is { } started ? known.GetOrAdd(name, new DatabaseSource(system, name, started)) : null;
+    }
 
     /// <summary>
     /// True if a failed read is worth waiting out: it can be retried, or the member has stopped in a way that can be repaired while the
@@ -265,19 +298,27 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         + "package RaftActors.Hosting, call app.Services.GetRequiredService<ActorSystem>() first.");
 
     /// <summary>
-    /// Returns the node's start-up lock, which lets one node at a time run its code before its host has started, after starting all
-    /// databases that its holder may need. Returns null if the host has started or has no such lock, and under EF Core's tools, which never
+    /// Returns the application's start-up lock. Returns null if it has no such lock or no host, and under EF Core's tools, which never
     /// start the host and run no start-up code.
+    /// </summary>
+    private StartupLock? FindStartupLock() =>
+        hosted is { Phase: { } phase, HostStarted.CanBeCanceled: true }
+        && hosted.Declared.ContainsKey(OwnDatabases.Startup) && !EF.IsDesignTime
+            ? StartupLocks.GetValue(phase, static phase => new(phase))
+            : null;
+
+    /// <summary>
+    /// Returns the start-up lock if the calling code has to take it, after starting all databases that its holder may need; otherwise null.
     /// </summary>
     private StartupLock? PrepareStartup()
     {
-        if (!IsHostStarting || !hosted.Declared.ContainsKey(OwnDatabases.Startup) || EF.IsDesignTime)
+        if (FindStartupLock() is not { IsActive: true } startup)
         {
             return null;
         }
 
         StartAllDatabases();
-        return StartupLocks.GetValue(system, _ => new(GetOrStart(system, OwnDatabases.Startup), hosted, Log));
+        return startup;
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Sqlite.Native;
@@ -32,6 +33,20 @@ internal sealed class StartupHold : IDisposable
     /// another node has written in between.
     /// </summary>
     private const string ReadCount = "SELECT coalesce(max(total), 0) FROM writers";
+
+    /// <summary>
+    /// SQL that creates the table in which a node reserves the start-up lock while it restarts within its process. It has at most one row,
+    /// whose ID is never used again. Nodes of release 0.7.0 ignore it.
+    /// </summary>
+    private const string CreateReservation =
+        "CREATE TABLE IF NOT EXISTS reservation (id INTEGER PRIMARY KEY AUTOINCREMENT, node INTEGER NOT NULL);";
+
+    private const string ReadReservation = "SELECT id, node FROM reservation;";
+
+    private const string DeleteReservation = "DELETE FROM reservation;";
+
+    /// <summary>How long a node that is stopping tries to reserve the start-up lock, in seconds.</summary>
+    private const int ReservationTimeout = 2;
 
     /// <summary>The hold on the write lock of the start-up database. Holding it is what holding the start-up lock means.</summary>
     private readonly LockHold _lock;
@@ -79,24 +94,28 @@ internal sealed class StartupHold : IDisposable
     /// <summary>True while this node has the start-up lock, as far as it knows. <see cref="ConfirmAsync"/> makes sure.</summary>
     public bool IsHeld => _lock.Turn.IsHeld;
 
+    /// <summary>True if another node is waiting for the start-up lock.</summary>
+    public bool IsWanted => _lock.Turn.IsContended;
+
     /// <summary>
     /// True if another node's start-up code has written since this node first got the start-up lock, which it must have lost in between.
     /// What this node's code has read may then be outdated, so it must write no more.
     /// </summary>
-    public bool IsOutdated { get; private set; }
+    public bool IsOutdated { get; set; }
 
     /// <summary>
     /// Acquires the start-up lock, and reads the count of writers to find out whether another node has written since this node's previous
-    /// hold. The caller passes a call without a timeout.
+    /// hold. The caller passes a call without a timeout. Returns null, without the lock, if another node has reserved it.
     /// </summary>
     /// <param name="client">The client of <see cref="OwnDatabases.Startup"/>.</param>
     /// <param name="previous">This node's last hold; null if it has had none.</param>
     /// <param name="whyHung">
     /// Is asked, with the time that other nodes have waited, whether this node has to give up the lock; see <see cref="LockHold.WhyHung"/>.
     /// </param>
+    /// <param name="hasExpired">Is asked, with the ID of another node's reservation, whether this node may ignore it by now.</param>
     /// <param name="call">The call that waits.</param>
-    public static async ValueTask<StartupHold> AcquireAsync(
-        DatabaseClient client, StartupHold? previous, Func<TimeSpan, string?> whyHung, CallContext call)
+    public static async ValueTask<StartupHold?> TryAcquireAsync(
+        DatabaseClient client, StartupHold? previous, Func<TimeSpan, string?> whyHung, Func<long, bool> hasExpired, CallContext call)
     {
         // Others evict a holder only after twelve such intervals without a renewal, and each confirmation is one.
         TimeSpan validity = 2 * WriteLock.RenewalInterval(client.Link.Settings);
@@ -105,11 +124,24 @@ internal sealed class StartupHold : IDisposable
         StartupHold hold = new(held, validity);
         try
         {
-            await hold.RunAsync(CreateCount + ReadCount, call).ConfigureAwait(false);
+            const string sql = CreateCount + CreateReservation + ReadReservation + ReadCount;
+            StepResult read = await hold.RunAsync(sql, call).ConfigureAwait(false);
+            if (read.Sets[^2].Rows is [[long id, long node]])
+            {
+                if (node != client.Link.Self.Value && !hasExpired(id))
+                {
+                    hold.Dispose();
+                    return null;
+                }
+
+                await hold.RunAsync(DeleteReservation + ReadCount, call).ConfigureAwait(false);
+            }
+
             if (previous is not null)
             {
                 hold.IsOutdated = previous.IsOutdated || Volatile.Read(ref previous._writerCount) != hold._writerCount;
             }
+
             return hold;
         }
         catch
@@ -183,6 +215,25 @@ internal sealed class StartupHold : IDisposable
         return true;
     }
 
+    /// <summary>
+    /// Makes other nodes leave the start-up lock to this one, which is about to stop and to start again. If that fails, the node just loses
+    /// the lock.
+    /// </summary>
+    public async Task ReserveAsync()
+    {
+        long node = _lock.Turn.Client.Link.Self.Value;
+        string insert = string.Create(CultureInfo.InvariantCulture, $"INSERT INTO reservation (node) VALUES ({node});");
+        try
+        {
+            await RunAsync(DeleteReservation + insert + ReadCount, CallContext.Begin(isAsync: true, seconds: null), ReservationTimeout)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (IsTransient(e))
+        {
+            // The count of writers still keeps this node's code from writing what it has decided before.
+        }
+    }
+
     /// <summary>Releases the start-up lock, so that the next node's start-up code can run.</summary>
     public void Dispose() => _lock.Dispose();
 
@@ -190,12 +241,14 @@ internal sealed class StartupHold : IDisposable
     /// Runs SQL on the start-up database that ends by reading the count of writers, and records that count. The SQL is applied only while
     /// this hold has the lock, so its success confirms and renews the hold.
     /// </summary>
-    private async ValueTask RunAsync(string sql, CallContext call)
+    private async ValueTask<StepResult> RunAsync(string sql, CallContext call, int? seconds = null)
     {
         long sentAt = Stopwatch.GetTimestamp();
         WriteRequest write = new([new Step(sql, [], [])]) { ChangesSchema = sql.StartsWith(CreateCount, StringComparison.Ordinal) };
-        Outcome outcome = await _lock.WriteAsync(write, CallContext.Begin(call.IsAsync, seconds: null, call.Token)).ConfigureAwait(false);
-        Volatile.Write(ref _writerCount, (long)outcome.Results[0].ThrowIfFailed().Sets[^1].Rows[0][0]);
+        Outcome outcome = await _lock.WriteAsync(write, CallContext.Begin(call.IsAsync, seconds, call.Token)).ConfigureAwait(false);
+        StepResult result = outcome.Results[0].ThrowIfFailed();
+        Volatile.Write(ref _writerCount, (long)result.Sets[^1].Rows[0][0]);
         Volatile.Write(ref _confirmedAt, sentAt);
+        return result;
     }
 }

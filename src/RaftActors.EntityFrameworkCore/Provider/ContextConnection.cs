@@ -61,7 +61,7 @@ internal sealed class ContextConnection : RelationalConnection
     protected override void ResetState(bool disposeDbConnection)
     {
         base.ResetState(disposeDbConnection);
-        _own?.ClientState.EndScript();
+        _own?.EndScript();
     }
 
     /// <summary>
@@ -70,6 +70,6 @@ internal sealed class ContextConnection : RelationalConnection
     protected override async ValueTask ResetStateAsync(bool disposeDbConnection)
     {
         await base.ResetStateAsync(disposeDbConnection).ConfigureAwait(false);
-        _own?.ClientState.EndScript();
+        _own?.EndScript();
     }
 }

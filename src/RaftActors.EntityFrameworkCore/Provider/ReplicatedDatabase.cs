@@ -61,7 +61,8 @@ internal sealed class ReplicatedDatabase(
         long? written = AdoConnection?.AppliedWrites;
         try
         {
-            CallContext call = CallContext.Begin(isAsync, Connection.CommandTimeout, token);
+            int? timeout = Connection.CommandTimeout;
+            CallContext call = AdoConnection?.BeginCall(isAsync, timeout, token) ?? CallContext.Begin(isAsync, timeout, token);
             if (await TrySendAsync(entries, call).ConfigureAwait(false) is { } savedRows)
             {
                 return savedRows;

@@ -20,6 +20,9 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
 
     public string Name => name;
 
+    /// <summary>The keywords of the <c>UseSqlite</c> that this extension replaces. It is set before the extension is added.</summary>
+    public ConnectionKeywords Keywords { get; set; }
+
     /// <summary>Whether <c>UseSeeding</c> or <c>UseAsyncSeeding</c> was called.</summary>
     public static bool HasSeeding(IDbContextOptions options) =>
         options.FindExtension<CoreOptionsExtension>() is { Seeder: not null } or { AsyncSeeder: not null };
@@ -53,7 +56,8 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
         name,
         relational.Context.GetType().Name,
         _ => find(options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider),
-        () => relational.CommandTimeout);
+        () => relational.CommandTimeout,
+        Keywords);
 
     /// <summary>Marks a container that has these services.</summary>
     private sealed class Applied;

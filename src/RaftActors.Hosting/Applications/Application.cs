@@ -40,6 +40,11 @@ internal sealed class Application
         set => _node = value;
     }
 
+    public HostPhase Phase { get; } = new();
+
+    /// <summary>The host that can stop the node after its own stop; null before <c>Build</c>, or if RaftActors has not seen that.</summary>
+    public NodeHost? Host { get; private set; }
+
     /// <summary>Its node runs, or can be started.</summary>
     public bool IsAlive => _host is { } host
         ? host.IsAlive
@@ -70,6 +75,7 @@ internal sealed class Application
     {
         _unbuilt = null;
         AkkaAdditions.Attach(services);
+        NodeHost.AddTo(services, this);
         if (_node is not { } early || services.LastOrDefault(IsFor<ActorSystem>)?.ImplementationFactory is not { } createSystem)
         {
             return;
@@ -95,13 +101,25 @@ internal sealed class Application
     {
         _unbuilt = services;
         CurrentApplication.OnConfiguring(this);
+        Phase.EnterProgram();
     }
 
-    public void OnHostBuilt(IServiceProvider services)
+    /// <summary>Called within <c>Build</c>, which is synchronous, so the code after it gets the mark of the program.</summary>
+    public void OnHostBuilt(IHost host)
     {
-        _host = new BuiltHost(services);
+        _host = new BuiltHost(host.Services, Phase);
         _unbuilt = null;
+        Follow(_host.Lifetime);
+        if (host is NodeHost decorated)
+        {
+            Host = decorated;
+            Phase.EnterProgram();
+        }
     }
+
+    /// <inheritdoc cref="HostPhase.Follow"/>
+    public void Follow(IHostApplicationLifetime host) =>
+        Phase.Follow(host.ApplicationStarted, host.ApplicationStopping, host.ApplicationStopped);
 
     /// <inheritdoc cref="HostedStreams.IsDevelopmentNode"/>
     public bool HasDevelopmentNode(IServiceProvider? caller)
@@ -160,6 +178,9 @@ internal sealed class Application
     public ActorSystem? SuccessorOf(ActorSystem system) =>
         IsEarly(ApplicationNode.Of(system)) && IsAlive && GetSystem(null) is { } next && next != system ? next : null;
 
+    /// <summary>Whether start-up code has started this node, so that the host's own will replace it.</summary>
+    public bool IsEarly(ApplicationNode node) => !node.IsHosted && !IsHost(node.Lifetime);
+
     /// <summary>Waits until the port and the data are free. It never stops the node of a host.</summary>
     public void StopEarlyNode()
     {
@@ -197,9 +218,7 @@ internal sealed class Application
         return services.BuildServiceProvider().GetRequiredService<ActorSystem>();
     }
 
-    private bool IsEarly(ApplicationNode node) => !node.IsHosted && !IsHost(node.Lifetime);
-
-    private sealed class BuiltHost(IServiceProvider services)
+    private sealed class BuiltHost(IServiceProvider services, HostPhase phase)
     {
         private volatile bool _isDisposed;
 
@@ -209,7 +228,7 @@ internal sealed class Application
 
         public bool HasTestNode { get; } = services.GetService<TestNode>() is not null;
 
-        public bool IsAlive => !Lifetime.ApplicationStopped.IsCancellationRequested && !IsDisposed();
+        public bool IsAlive => !phase.Stopped.IsCompleted && !IsDisposed();
 
         // A host that is disposed without a stop signals nothing.
         private bool IsDisposed()

@@ -41,7 +41,16 @@ internal sealed class ApplicationNode : IExtension
     public static void AddTo(AkkaConfigurationBuilder builder) =>
         builder.WithExtension<Provider>().WithActors(static (system, _) => Of(system).OnHosted());
 
-    private void OnHosted() => _isHosted = true;
+    private void OnHosted()
+    {
+        _isHosted = true;
+
+        // For a host whose Build RaftActors has not seen.
+        if (Lifetime is not null)
+        {
+            DeclaredStreams.In(Builder)?.Application?.Follow(Lifetime);
+        }
+    }
 
     public sealed class Provider : ExtensionIdProvider<ApplicationNode>
     {

@@ -39,7 +39,7 @@ internal sealed class HostObserver : IObserver<DiagnosticListener>, IObserver<Ke
         }
         else if (value is { Key: "HostBuilt", Value: IHost host } && Application.Of(host.Services) is { } application)
         {
-            application.OnHostBuilt(host.Services);
+            application.OnHostBuilt(host);
             CurrentApplication.OnBuilt(application, hasAdditions: host.Services.GetService<AkkaAdditions>() is not null);
         }
     }

@@ -25,8 +25,9 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 
     /// <summary>Encodes the command before it returns, so the caller may then change it.</summary>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
-    public Task<T> ProposeAsync<T>(uint id, string name, object command, CancellationToken cancellationToken) =>
-        SentCommands.Note(LiveClientOf(id, name)?.Caller.ProposeAsync<T>(command, cancellationToken) ?? Deleted<T>(id, name));
+    public Task<T> ProposeAsync<T>(uint id, string name, object command, CancellationToken cancellationToken) => SentCommands.Note(
+        LiveClientOf(id, name)?.Caller.ProposeAsync<T>(command, cancellationToken) ?? Deleted<T>(id, name),
+        (command as IdempotentCommand)?.Key);
 
     /// <inheritdoc cref="ProposeAsync"/>
     public Task<T> QueryAsync<T>(

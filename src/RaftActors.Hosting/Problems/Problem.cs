@@ -45,11 +45,8 @@ internal sealed record Problem(int Status, string Name, string Title)
     /// <summary>The operator needs the reason, although the status blames the request.</summary>
     public bool ConcernsOperator { get; private init; }
 
-    /// <summary>A repetition of the request may apply a command again.</summary>
-    private bool MayApplyTwice { get; init; }
-
-    /// <summary>A write of a <c>DbContext</c> has failed. It has no idempotency key, whatever the request's headers say.</summary>
-    private bool IgnoresKey { get; init; }
+    /// <summary>A repetition of the request may apply a command again, unless its idempotency key prevents that.</summary>
+    public bool MayApplyTwice { get; private init; }
 
     /// <inheritdoc cref="OwnFailure"/>
     public static T Own<T>(T exception)
@@ -63,8 +60,7 @@ internal sealed record Problem(int Status, string Name, string Title)
     {
         // DbUpdateException and DbOutcomeUnknownException, of assemblies that this one does not reference.
         { InnerException: { } cause }
-            when exception.GetType().Namespace is "Microsoft.EntityFrameworkCore" or "RaftActors.EntityFrameworkCore" =>
-            Of(cause)?.WithoutKey(),
+            when exception.GetType().Namespace is "Microsoft.EntityFrameworkCore" or "RaftActors.EntityFrameworkCore" => Of(cause),
         ProposalFailedException { IsKeyInUse: true } =>
             new(409, "idempotency-key-in-use", "A request with this idempotency key exists, and its result is not available.")
             {
@@ -112,12 +108,15 @@ internal sealed record Problem(int Status, string Name, string Title)
         _ => Unavailable,
     };
 
-    /// <summary>Clients and proxies obey <c>Retry-After</c> blindly, so it must not make them apply a command twice.</summary>
-    public int? RetryAfterFor(bool isMethodIdempotent, bool hasKey)
+    /// <summary>
+    /// The same problem in a request whose commands no idempotency key protects. Clients and proxies obey <c>Retry-After</c> blindly, so it
+    /// must not make them apply a command twice.
+    /// </summary>
+    public Problem WithoutKey(bool isMethodIdempotent) => this with
     {
-        bool isIdempotent = isMethodIdempotent || (hasKey && !IgnoresKey);
-        return MayApplyTwice && !isIdempotent ? null : RetryAfter;
-    }
+        Detail = Name == Undecided.Name ? "It may have been applied, or may still be. Repeat it only if that is harmless." : Detail,
+        RetryAfter = MayApplyTwice && !isMethodIdempotent ? null : RetryAfter,
+    };
 
     /// <summary>The same problem in a request that has also sent another command, which may have taken effect.</summary>
     public Problem BesideAnotherCommand() => this with { Outcome = Outcome == Applied ? Applied : Unknown, MayApplyTwice = true };
@@ -159,10 +158,4 @@ internal sealed record Problem(int Status, string Name, string Title)
         && invalid.Message.EndsWith(suffix, StringComparison.Ordinal)
             ? invalid.Message[..^suffix.Length]
             : invalid.Message;
-
-    private Problem WithoutKey() => this with
-    {
-        Detail = Name == Undecided.Name ? "It may have been applied, or may still be. Repeat it only if that is harmless." : Detail,
-        IgnoresKey = true,
-    };
 }

@@ -19,7 +19,8 @@ internal sealed class ProblemMiddleware(
 
     public async Task InvokeAsync(HttpContext context)
     {
-        SentCommands sent = SentCommands.Begin();
+        // The header's specification puts the key in quotes, which an endpoint may or may not remove.
+        SentCommands sent = SentCommands.Begin(context.Request.Headers["Idempotency-Key"] is [{ } key] ? key.Trim('"') : null);
         try
         {
             await next(context).ConfigureAwait(false);
@@ -27,7 +28,7 @@ internal sealed class ProblemMiddleware(
         catch (Exception e) when (CanAnswer(context, e) && Problem.Of(e) is { } problem)
         {
             Log(context, problem, e);
-            await WriteAsync(context, sent.HasOtherThan(e) ? problem.BesideAnotherCommand() : problem, e).ConfigureAwait(false);
+            await WriteAsync(context, OfWholeRequest(context.Request, sent, problem, e), e).ConfigureAwait(false);
         }
     }
 
@@ -37,6 +38,13 @@ internal sealed class ProblemMiddleware(
 
     private static bool IsIdempotent(string method) =>
         HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsPut(method) || HttpMethods.IsDelete(method);
+
+    /// <summary>Turns the problem of the call that has failed into that of the request, which may have sent other commands too.</summary>
+    private static Problem OfWholeRequest(HttpRequest request, SentCommands sent, Problem ofCall, Exception e)
+    {
+        Problem problem = sent.HasOtherThan(e) ? ofCall.BesideAnotherCommand() : ofCall;
+        return sent.IsProtectedByKey(e, ofCall.MayApplyTwice) ? problem : problem.WithoutKey(IsIdempotent(request.Method));
+    }
 
     private void Log(HttpContext context, Problem problem, Exception e)
     {
@@ -61,8 +69,7 @@ internal sealed class ProblemMiddleware(
         response.Clear();
         response.StatusCode = problem.Status;
         response.Headers.CacheControl = "no-store";
-        bool hasKey = context.Request.Headers["Idempotency-Key"] is [{ Length: > 0 }];
-        if (problem.RetryAfterFor(IsIdempotent(context.Request.Method), hasKey) is { } seconds)
+        if (problem.RetryAfter is { } seconds)
         {
             response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
         }

@@ -3,16 +3,22 @@ using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Applications;
 
 namespace RaftActors.Hosting.Starting;
 
 /// <summary>
 /// Decorates Akka's hosted service, which logs a failed start and prints it to the console before the host logs it a third time. Here, the
-/// exception of the actor system or of a stream goes only to the host.
+/// exception of the actor system or of a stream goes only to the host. It also leaves the stop to <see cref="NodeHost"/>.
 /// </summary>
 internal sealed class AkkaStart(AkkaHostedService akka, IServiceProvider services) : IHostedService
 {
     private static readonly AsyncLocal<bool> IsStarting = new();
+
+    private readonly NodeHost? _host = Application.Of(services)?.Host;
+
+    /// <summary>True if the actor system stops after the host, wherever this service stands among the others.</summary>
+    public bool StopsLast => _host is not null;
 
     /// <summary>Does nothing before <c>AddAkka</c>, or if the application has its own subclass of Akka's service.</summary>
     public static void AddTo(IServiceCollection services)
@@ -68,7 +74,8 @@ internal sealed class AkkaStart(AkkaHostedService akka, IServiceProvider service
         }
     }
 
-    public Task StopAsync(CancellationToken cancellationToken) => akka.StopAsync(cancellationToken);
+    public Task StopAsync(CancellationToken cancellationToken) =>
+        _host?.TryStopLast(() => akka.StopAsync(cancellationToken)) == true ? Task.CompletedTask : akka.StopAsync(cancellationToken);
 
     private sealed class StepFailedException(ExceptionDispatchInfo cause) : Exception("RaftActors has not started. The reason follows.")
     {

@@ -68,6 +68,12 @@ internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Star
 
         /// <summary>If start-up code has started this node and it has ended, the actor system that replaces it; else null.</summary>
         public Func<ActorSystem?>? Successor { get; init; }
+
+        /// <summary>Tells whether start-up code has started this node, so that the host's own will replace it.</summary>
+        public Func<bool>? IsEarly { get; init; }
+
+        /// <summary>The phase of the application, which outlasts a node that is replaced; null without an application.</summary>
+        public HostPhase? Phase { get; init; }
     }
 
     /// <summary>The key with which ASP.NET Core protects cookies. Both methods block.</summary>

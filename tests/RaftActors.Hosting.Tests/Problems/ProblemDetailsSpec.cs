@@ -65,7 +65,7 @@ public sealed class ProblemDetailsSpec
         Exception unknown = Failed(new OutcomeUnknown(Secret));
 
         Assert.Null((await site.ThrowAsync(unknown)).RetryAfter);
-        Assert.Equal(1, (await site.ThrowAsync(unknown, key: "key")).RetryAfter);
+        Assert.Null((await site.ThrowAsync(unknown, key: "that the endpoint ignores")).RetryAfter);
         Assert.Equal(1, (await site.ThrowAsync(unknown, "PUT /minimal")).RetryAfter);
     }
 

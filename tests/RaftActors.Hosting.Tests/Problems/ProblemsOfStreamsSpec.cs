@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
@@ -11,6 +12,8 @@ namespace RaftActors.Hosting.Tests.Problems;
 [Collection(VirtualTime.Name)]
 public sealed class ProblemsOfStreamsSpec
 {
+    private Action _cutOff = () => { };
+
     [Fact]
     public async Task Mistakes_of_the_caller_must_be_told_apart()
     {
@@ -86,7 +89,11 @@ public sealed class ProblemsOfStreamsSpec
             ("session,rejected", null, "422 rejected unknown -"),
             ("catalog,rejected", null, "422 rejected unknown -"),
             ("deposit,cancelled", null, "503 unavailable unknown -"),
-            ("deposit,cancelled", "key", "503 unavailable unknown 1"),
+            ("deposit,cancelled", "key", "503 unavailable unknown -"),
+            ("once,cancelled", "a", "503 unavailable unknown 1"),
+            ("once,outage", "b", "503 unavailable unknown 1"),
+            ("once,deposit,outage", "c", "503 unavailable unknown -"),
+            ("catalog-once,outage", "d", "503 unavailable unknown 1"),
             ("deposit,outage", null, "503 unavailable unknown -"),
             ("query,rejected", null, "422 rejected not-applied -"),
             ("query,cancelled", null, "503 unavailable not-applied 1"),
@@ -96,7 +103,34 @@ public sealed class ProblemsOfStreamsSpec
         }
     }
 
-    private static VirtualHosts Cluster(int nodes, Action<RaftCatalogOptions> catalog, string settings = "") => new(
+    [Theory]
+    [InlineData("once", "1")]
+    [InlineData("prefixed", "1")]
+    [InlineData("deposit", "-")]
+    [InlineData("fresh", "-")]
+    [InlineData("prefixed,cut,once", "1")]
+    [InlineData("deposit,cut,once", "-")]
+    [InlineData("once,cut,deposit", "-")]
+    public async Task An_unknown_outcome_must_invite_a_retry_only_if_every_command_has_the_key_of_the_request(string steps, string retry)
+    {
+        await using VirtualHosts cluster = Cluster(3, _ => { });
+        await cluster.StartAllAsync();
+        Assert.Equal("200 5", (await Reply.OfAsync(cluster.Http(1), "POST /deposit/5", "first")).Summary);
+        int leader = (int)(await cluster.Stream(1, "account").GetStatusAsync()).Leader.Value;
+        _cutOff = () =>
+        {
+            foreach (int other in cluster.Founders.Except([leader]))
+            {
+                cluster.MachineOf(other).CutOffFrom.Add(cluster.MachineOf(leader));
+            }
+        };
+
+        Reply reply = await Reply.OfAsync(cluster.Http(leader), $"POST /steps/{(steps.Contains("cut") ? steps : $"cut,{steps}")}", "7");
+
+        Assert.Equal($"503 outcome-unknown unknown {retry}", reply.Summary);
+    }
+
+    private VirtualHosts Cluster(int nodes, Action<RaftCatalogOptions> catalog, string settings = "") => new(
         nodes,
         host => host.Services.AddRaftCatalog<Account, Deposit>("accounts", catalog).AddRaftStream<Deposit>("account")
             .AddRaftStream<Add, long>("undeclared"),
@@ -107,20 +141,26 @@ public sealed class ProblemsOfStreamsSpec
         Settings = settings,
     };
 
-    private static void Map(WebApplication app)
+    private void Map(WebApplication app)
     {
         app.UseRaftProblemDetails();
         app.MapPost("/deposit/{amount}", (long amount, [FromHeader(Name = "Idempotency-Key")] string key, RaftStream<Deposit> account) =>
             account.ProposeOnceAsync(key, new Deposit(amount)));
-        app.MapPost("/steps/{steps}", async (string steps, RaftStream<Deposit> account, RaftCatalog<Deposit> accounts) =>
+        app.MapPost("/steps/{steps}", async (string steps, HttpRequest http, RaftStream<Deposit> account, RaftCatalog<Deposit> accounts) =>
         {
-            await using RaftSession<Deposit, object?> session = await account.OpenSessionAsync();
+            string key = $"{http.Headers["Idempotency-Key"]}";
+            await using RaftSession<Deposit, object?>? session = steps.Contains("session") ? await account.OpenSessionAsync() : null;
             foreach (string step in steps.Split(','))
             {
                 await (step switch
                 {
                     "deposit" => account.ProposeAsync(new Deposit(1)),
-                    "session" => session.ProposeAsync(new Deposit(1)),
+                    "once" => account.ProposeOnceAsync(key, new Deposit(1)),
+                    "prefixed" => account.ProposeOnceAsync($"ann:{key}", new Deposit(1)),
+                    "fresh" => account.ProposeOnceAsync($"{Guid.NewGuid():N}{key}", new Deposit(1)),
+                    "catalog-once" => (await accounts.GetAsync("a")).ProposeOnceAsync(key, new Deposit(1)),
+                    "cut" => Task.Run(_cutOff),
+                    "session" => session!.ProposeAsync(new Deposit(1)),
                     "catalog" => (await accounts.GetAsync("a")).ProposeAsync(new Deposit(1)),
                     "rejected" => account.ProposeAsync(new Deposit(0)),
                     "cancelled" => account.ProposeAsync(new Deposit(1), cancellationToken: new CancellationToken(canceled: true)),

@@ -92,7 +92,11 @@ public sealed class StopOrderSpec
         await cluster.StartAllAsync();
         if (ignoresOurOrder)
         {
-            ((IHostedService[])cluster[1].GetServices<IHostedService>()).AsSpan().Reverse();
+            // Such a host would not use our decorator of Akka's service either.
+            IHostedService[] services = (IHostedService[])cluster[1].GetServices<IHostedService>();
+            CoordinatedShutdown shutdown = CoordinatedShutdown.Get(cluster.System(1));
+            services[0] = new LastWords(() => shutdown.Run(CoordinatedShutdown.ClrExitReason.Instance));
+            services.AsSpan().Reverse();
         }
 
         await cluster.StopAsync(1);

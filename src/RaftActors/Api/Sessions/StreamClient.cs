@@ -71,9 +71,10 @@ public static class StreamClient
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(command);
-        return SentCommands.Note(StreamClientActor.CallerOf(client) is { } caller
+        Task<TResult> result = StreamClientActor.CallerOf(client) is { } caller
             ? caller.ProposeAsync<TResult>(command, cancellationToken)
-            : ProposeFirstAsync<TResult>(client, command, cancellationToken));
+            : ProposeFirstAsync<TResult>(client, command, cancellationToken);
+        return SentCommands.Note(result, (command as IdempotentCommand)?.Key);
     }
 
     /// <summary>Asks the state machine on one member. Unlike with <c>Ask</c>, that member learns when the caller stops waiting.</summary>

@@ -25,12 +25,12 @@ public partial class RaftStream<TCommand, TResult>
     /// <exception cref="RaftSerializationException">The command or its result would not arrive unchanged.</exception>
     public Task<TResult> ProposeOnceAsync(
         string key, TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        SentCommands.Note(SendAsync<TResult>(new IdempotentCommand(key, command), timeout, cancellationToken));
+        SentCommands.Note(SendAsync<TResult>(new IdempotentCommand(key, command), timeout, cancellationToken), key);
 
     /// <inheritdoc cref="ProposeOnceAsync(string, TCommand, TimeSpan?, CancellationToken)"/>
     /// <typeparam name="TDeclared">The result type that the command declares.</typeparam>
     [OverloadResolutionPriority(1)]
     public Task<TDeclared> ProposeOnceAsync<TDeclared>(
         string key, ICommand<TDeclared> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        SentCommands.Note(SendAsync<TDeclared>(new IdempotentCommand(key, command), timeout, cancellationToken));
+        SentCommands.Note(SendAsync<TDeclared>(new IdempotentCommand(key, command), timeout, cancellationToken), key);
 }
