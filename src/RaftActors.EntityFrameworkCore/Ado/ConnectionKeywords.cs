@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Sql;
@@ -57,6 +58,7 @@ internal readonly record struct ConnectionKeywords(bool? ForeignKeys, bool HasRe
     }
 
     /// <summary>Creates the error for a keyword. It does not repeat the string, which may have a password.</summary>
+    [SuppressMessage("Usage", "MA0015", Justification = "The string may come from an earlier call, such as UseSqlite.")]
     public static ArgumentException Refusal(string keyword, string why) =>
         new($"Remove '{keyword}' from the SQLite connection string. {why}.");
 

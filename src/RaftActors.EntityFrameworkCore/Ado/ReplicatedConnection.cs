@@ -359,7 +359,7 @@ internal sealed class ReplicatedConnection(
     /// Begins a transaction, and blocks until it has the write lock. The isolation level is ignored: all transactions are serializable.
     /// </summary>
     protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
-        CallContext.ResultOf(BeginAsync(BeginCall(isAsync: false)));
+        CallContext.ResultOf(BeginAsync(BeginCall(isAsync: false, CancellationToken.None)));
 
     /// <summary>
     /// Begins a transaction, and waits until it has the write lock. The isolation level is ignored: all transactions are serializable.

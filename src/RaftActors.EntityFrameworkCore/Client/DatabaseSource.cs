@@ -74,9 +74,6 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     public ConnectionKeywords Keywords { get; } =
         system.Settings.Setup.Get<DeclaredKeywords>() is { HasValue: true } all ? all.Value.ByDatabase.GetValueOrDefault(name) : default;
 
-    /// <summary>Cancelled when the host is told to stop.</summary>
-    public CancellationToken HostStopping => hosted.HostStopping;
-
     /// <summary>True if start-up code has started this node, so that the host's own will replace it.</summary>
     public bool IsEarly => hosted.IsEarly?.Invoke() == true;
 
@@ -219,6 +216,9 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     /// streams. Null clears the reason, as does any call after the host has started.
     /// </summary>
     public void NoteWait(string? reason) => Node.Environment.Absent.SetWait(name, IsHostStarting ? reason : null);
+
+    /// <summary>Returns the token that is cancelled when the host is told to stop.</summary>
+    public CancellationToken HostStoppingToken() => hosted.HostStopping;
 
     /// <summary>Cancels the caller's wait if the host is stopping, or the actor system has terminated.</summary>
     public void ThrowIfStopping()

@@ -225,8 +225,8 @@ internal sealed class StartupHold : IDisposable
         string insert = string.Create(CultureInfo.InvariantCulture, $"INSERT INTO reservation (node) VALUES ({node});");
         try
         {
-            await RunAsync(DeleteReservation + insert + ReadCount, CallContext.Begin(isAsync: true, seconds: null), ReservationTimeout)
-                .ConfigureAwait(false);
+            CallContext call = CallContext.Begin(isAsync: true, seconds: null, CancellationToken.None);
+            await RunAsync(DeleteReservation + insert + ReadCount, call, ReservationTimeout).ConfigureAwait(false);
         }
         catch (Exception e) when (IsTransient(e))
         {

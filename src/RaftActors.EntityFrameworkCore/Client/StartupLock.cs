@@ -204,7 +204,7 @@ internal sealed class StartupLock
     public async ValueTask EnterAsync(DatabaseSource source, DatabaseClient database, CallContext call)
     {
         CancellationToken ended = _phase.IsProgram ? _ended.Token : _phase.Started;
-        using CancellationTokenSource any = CancellationTokenSource.CreateLinkedTokenSource(call.Token, ended, source.HostStopping);
+        using CancellationTokenSource any = CancellationTokenSource.CreateLinkedTokenSource(call.Token, ended, source.HostStoppingToken());
         CallContext waiting = new(call.IsAsync, CallContext.Unlimited, any.Token);
         try
         {
@@ -318,7 +318,7 @@ internal sealed class StartupLock
         _interrupted = null;
         _reservedBy = null;
         _ended.Token.Register(hold.Dispose);
-        source.HostStopping.Register(hold.Dispose);
+        source.HostStoppingToken().Register(hold.Dispose);
         client.Link.BeforeShutdown = async () =>
         {
             // The start-up code goes on, and may write on the host's node what it has decided on this one.
@@ -363,7 +363,7 @@ internal sealed class StartupLock
         Volatile.Write(ref _lastActiveAt, Stopwatch.GetTimestamp());
         while (!_isBypassed && !_phase.IsStopping && CheckLateTurn())
         {
-            await Task.Delay(CheckInterval).ConfigureAwait(false);
+            await Task.Delay(CheckInterval, CancellationToken.None).ConfigureAwait(false);
         }
 
         _ended.Cancel();
@@ -377,7 +377,7 @@ internal sealed class StartupLock
     {
         while (!_isBypassed && _reservedBy?.Successor is { } source)
         {
-            CallContext call = new(IsAsync: true, CallContext.Unlimited, source.HostStopping);
+            CallContext call = new(IsAsync: true, CallContext.Unlimited, source.HostStoppingToken());
             using FifoGate.Pass pass = await _gate.EnterAsync(call).ConfigureAwait(false);
             if (_reservedBy is not null)
             {
