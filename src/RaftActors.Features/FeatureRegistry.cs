@@ -1,6 +1,7 @@
 using RaftActors.Features.Answers;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
+using RaftActors.Features.Jobs;
 using RaftActors.Features.Keys;
 using RaftActors.Features.Machines;
 using RaftActors.Features.Messaging;
@@ -20,6 +21,8 @@ internal static class FeatureRegistry
 {
     private static readonly Registration[] All =
     [
+        // The messages about jobs have the kinds of those about dates, so they are decoded first.
+        new(Node: [], Decode: JobMessages.Decode),
         new(Node: [m => new LeaderTime(m)], Tables: [() => new TimeTable()], Decode: DateMessages.Decode),
         new(
             Node: [m => new OwnVerdicts(m), m => new StateComparison(m), m => new ComparisonWatch(m)],
@@ -39,6 +42,7 @@ internal static class FeatureRegistry
             Decode: SkipMessages.Decode),
         new(Node: [m => new AnswerLimiter(m)]),
         new(Node: [m => new RebuildSource(m), m => new StateRebuild(m)], Decode: RebuildMessages.Decode),
+        new(Node: [m => new OwnJobs(m), m => new JobPlacement(m)]),
     ];
 
     public static void CreateFeatures(FeatureContext member)

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Hosting.Catalog;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting;
@@ -154,8 +155,18 @@ public sealed class CatalogStream<TCommand>
     private Task<T> SendAsync<T>(string? key, object command, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(command);
-        return command is TCommand
-            ? _host.Router.ProposeAsync<T>(Id.Value, Name, key is null ? command : new IdempotentCommand(key, command), cancellationToken)
-            : throw new ArgumentException($"{command.GetType().Name} is not a {typeof(TCommand).Name}.", nameof(command));
+        if (command is not TCommand)
+        {
+            throw new ArgumentException($"{command.GetType().Name} is not a {typeof(TCommand).Name}.", nameof(command));
+        }
+
+        object sent = key is null ? command : new IdempotentCommand(key, command);
+        if (JobRun.Current is { HasEnded: false } run && run.Stream.Id == Id)
+        {
+            // Only the local member can fence the writes of this stream's own service or reader.
+            return SentCommands.Note(run.Stream.Typed<TCommand>(_host.Link.System).SendAsync<T>(sent, null, cancellationToken));
+        }
+
+        return _host.Router.ProposeAsync<T>(Id.Value, Name, sent, cancellationToken);
     }
 }

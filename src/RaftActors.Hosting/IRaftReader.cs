@@ -6,12 +6,12 @@ public interface IRaftReader<TCommand>
     where TCommand : notnull
 {
     /// <summary>
-    /// Called for one command at a time, in order. After an exception the same command comes again, with backoff. After a change of leader
-    /// the commands of about the last second come again, and a former leader may still be in a call: tell repetitions by their index.
+    /// Called for one command at a time, in order. After an exception the same command comes again, with backoff. After a node has failed,
+    /// the commands of about the last second come again, and that node may still be in a call: tell repetitions by their index.
     /// </summary>
     /// <param name="applied">The command and its events.</param>
     /// <param name="leader">The stream, its name and a fencing token.</param>
-    /// <param name="cancellationToken">Cancelled when this node stops leading, or the host stops.</param>
+    /// <param name="cancellationToken">Cancelled when the leader changes or is lost, or the host stops.</param>
     Task ReadAsync(AppliedCommand<TCommand> applied, LeaderContext leader, CancellationToken cancellationToken);
 
     /// <summary>
@@ -21,7 +21,7 @@ public interface IRaftReader<TCommand>
     /// </summary>
     /// <param name="gap">What is missing.</param>
     /// <param name="leader">The stream, its name and a fencing token.</param>
-    /// <param name="cancellationToken">Cancelled when this node stops leading, or the host stops.</param>
+    /// <param name="cancellationToken">Cancelled when the leader changes or is lost, or the host stops.</param>
     Task<LogIndex> RecoverAsync(LogCompactedException gap, LeaderContext leader, CancellationToken cancellationToken) =>
         throw new RaftActorsException(
             $"{GetType().Name} has lost commands, and does not continue by itself. Implement its RecoverAsync, or remove its position "

@@ -23,8 +23,8 @@ public sealed class LeaderContext
     public string Name { get; }
 
     /// <summary>
-    /// The fencing token. Every later leader of the stream has a higher one. A former leader may not know yet that it was replaced, so
-    /// an outside resource must refuse a term below the highest that it has seen.
+    /// The fencing token: the term in which the run has begun. A run that replaces it before it has ended has a higher one. It may not know
+    /// yet that it was replaced, so an outside resource must refuse a term below the highest that it has seen.
     /// </summary>
     public Term Term { get; }
 
@@ -35,7 +35,7 @@ public sealed class LeaderContext
     /// </summary>
     public long FencingToken => _catalog is null ? Term.Value : FencingTokens.Of(_catalog.View.State, Stream.Id.Value, Term);
 
-    /// <summary>This node's member of the stream.</summary>
+    /// <summary>This node's member of the stream. It is a follower if the leader does not have the service.</summary>
     public RaftStream Stream { get; }
 
     /// <summary>The same member with typed commands and queries.</summary>

@@ -4,13 +4,13 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Internal.Members.Node.Jobs;
 
 namespace RaftActors.Hosting;
 
@@ -82,15 +82,11 @@ public static class RaftHostingExtensions
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
             LeaderServiceKey[] leaderServices = [.. services.GetServices<LeaderServiceKey>().Where(key => key.Name == name)];
             IEnumerable<string> readers = leaderServices.Select(key => key.Reader).OfType<string>();
-            HostShutdown host = HostShutdown.Of(system);
-            Task<RaftStream> started =
-                host.Start.StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] });
-            if (Array.Exists(leaderServices, key => key.Service.IsAssignableTo(typeof(IHostedService))))
-            {
-                _ = UnstartedLeader.WatchAsync(started, system, host.Started);
-            }
 
-            return started;
+            // Start-up code may start the stream before the host has created its services.
+            Array.ForEach(leaderServices, key => LeaderJobs.Of(system).Declare(name, key.JobName));
+            return HostShutdown.Of(system).Start
+                .StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] });
         });
         return HostShutdown.AddTo(builder).AddStartup((system, _) => AkkaStart.RunStepAsync(() => start(system)));
     }

@@ -1,19 +1,20 @@
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using RaftActors.Features.Commands;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Hosting.Leaders;
 
 namespace RaftActors.Hosting;
 
-/// <summary>Services that run only on the leader of a stream.</summary>
+/// <summary>Services that run on one member of a stream at a time: on its leader, or on another member if the leader lacks them.</summary>
 public static class RaftLeaderServiceExtensions
 {
-    /// <summary>Runs a service while this node leads a stream. Each run gets a new instance and its own service scope.</summary>
+    /// <summary>Runs a service on one member of a stream at a time. Each run gets a new instance and its own service scope.</summary>
     /// <typeparam name="TService">The service. The container supplies its constructor's arguments.</typeparam>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The stream's name; or a catalog's, to run one instance for each of its streams that this node leads.</param>
+    /// <param name="name">The stream's name; or a catalog's, to run one instance for each of its streams.</param>
     public static IServiceCollection AddRaftLeaderService<TService>(this IServiceCollection services, string name)
         where TService : class, ILeaderService
     {
@@ -26,9 +27,10 @@ public static class RaftLeaderServiceExtensions
     }
 
     /// <summary>
-    /// In place of <c>AddHostedService</c>: runs a <see cref="BackgroundService"/> or another hosted service only on the node that leads a
-    /// database or stream. It is stopped when that node no longer leads, and started on the next leader. After an exception it is
-    /// started again, with backoff. It does not run in a restored copy.
+    /// In place of <c>AddHostedService</c>: runs a <see cref="BackgroundService"/> or another hosted service on one node at a time:
+    /// the one that leads a database or stream, or another if that one does not register it. When the leader changes, it is stopped, and
+    /// then started again. The writes of a run that was replaced without having ended are refused. After an exception it is started again,
+    /// with backoff. It does not run in a restored copy.
     /// </summary>
     /// <typeparam name="TService">The service. Each run gets a new instance, unless the class is registered as a singleton too.</typeparam>
     /// <param name="services">The application's services.</param>
@@ -52,7 +54,7 @@ public static class RaftLeaderServiceExtensions
     }
 
     /// <summary>
-    /// Gives a handler every command that takes effect, with its events: on the leader, in order, and at least once. The stream stores the
+    /// Gives a handler every command that takes effect, with its events: on one node, in order, and at least once. The stream stores the
     /// reader's position and keeps its log for it. A new reader starts with the oldest command that all members still have.
     /// </summary>
     /// <typeparam name="THandler">An <see cref="IRaftReader{TCommand}"/>. The container creates one, in a scope, for each call.</typeparam>
@@ -90,6 +92,7 @@ public static class RaftLeaderServiceExtensions
         services.AddSingleton(key).AddSingleton<IHostedService>(provider => new LeaderServiceHost(
             provider.GetRequiredService<ActorSystem>(),
             provider.GetRequiredService<IServiceScopeFactory>(),
+            provider.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions(),
             key,
             (provider as IKeyedServiceProvider)?.GetKeyedService<CatalogHost>(key.Name)?.Link));
 }

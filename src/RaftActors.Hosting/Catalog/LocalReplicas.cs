@@ -166,6 +166,13 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     {
         // This node's view may be older than that of the previous leader, whose change it must not undo.
         RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
+        if (!stream.TryVacate([.. seen.Holders.Except(seen.Nodes).Select(id => new NodeId(id))]))
+        {
+            // The services and readers of a replica that leaves have to finish while they can still write.
+            await Task.Delay(RetryAfter, stopping).ConfigureAwait(false);
+            return;
+        }
+
         Term term = CatalogLink.ElectedTermOf(stream);
         CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
         StreamStatus status = await stream.ProbeAsync(stopping).ConfigureAwait(false);

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Internal.Client.Sessions;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Host;
+using RaftActors.Internal.Members.Node.Jobs;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Health;
@@ -53,7 +54,10 @@ internal static class RaftHealth
 
         // Even an expired certificate only degrades: open connections go on serving, and all nodes' certificates may expire together.
         string[] reasons =
-            [.. RaftTransport.GetCertificateWarnings(system), .. troubled.Select(Describe), .. WatchedClients.Problems(system)];
+        [
+            .. RaftTransport.GetCertificateWarnings(system), .. troubled.Select(Describe), .. WatchedClients.Problems(system),
+            .. JobsWithoutStream(system, streams),
+        ];
 
         // A stream whose actor has crashed has no status any more.
         string[] faults = [.. streams.Liveness.Faults, .. OutdatedCatalogs(streams)];
@@ -74,6 +78,11 @@ internal static class RaftHealth
 
     private static Task<StreamStatus[]> ProbeAsync(RaftStreams streams, CancellationToken cancellationToken) =>
         StatusSurvey.AskAsync(streams.Ordered, computesHash: false, isUrgent: true).WaitAsync(cancellationToken);
+
+    private static IEnumerable<string> JobsWithoutStream(ActorSystem system, RaftStreams streams) =>
+        from job in LeaderJobs.Of(system).All
+        where job.IsOffered && !streams.IsCopy && !streams.All.Any(stream => stream.Definition.Name == job.StreamName)
+        select $"{job.Name} cannot run: this node has no stream or catalog named '{job.StreamName}'";
 
     private static bool IsPlaced(RaftStreams streams, StreamStatus status) =>
         streams.Environment.Catalogs.OwnerOf(status.Stream) is not null;

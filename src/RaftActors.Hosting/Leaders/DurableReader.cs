@@ -31,7 +31,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
 
     private RaftStream Stream => _leader.Stream;
 
-    private NamedReader Stored => new(Stream, _codec, Name, _leader.Term);
+    private NamedReader Stored => new(Stream, _codec, Name);
 
     /// <summary>Everything up to this index is handled.</summary>
     private LogIndex Position
@@ -56,10 +56,19 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
                 await RecoverAsync(gap, cancellationToken).ConfigureAwait(false);
             }
         }
-        catch (Exception e) when (!cancellationToken.IsCancellationRequested && Stream.LeadingTerm == leader.Term)
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
             _measure.Failed(e);
             throw;
+        }
+        finally
+        {
+            if (cancellationToken.IsCancellationRequested && _needsSave)
+            {
+                // In a planned move the successor waits for this, and repeats nothing. Otherwise the write is refused.
+                using CancellationTokenSource limit = new(Stream.Link.Settings.ElectionTimeoutMax);
+                await SaveAsync(limit.Token).ConfigureAwait(false);
+            }
         }
     }
 
@@ -140,13 +149,13 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
     }
 
     /// <summary>
-    /// This member may be the only one that lacks the commands, for instance after damage to a snapshot file. A reader runs on the leader,
-    /// so a voter that still has them takes over. Returns false if there is none.
+    /// This member may be the only one that lacks the commands, for instance after damage to a snapshot file. A reader follows the leader,
+    /// so a voter that still has them takes over. Returns false if there is none, or if this member does not lead.
     /// </summary>
     /// <exception cref="RaftActorsException">No voter that has them has taken over. The reader then starts again.</exception>
     private async Task<bool> TryHandOverAsync(LogCompactedException gap, CancellationToken cancellation)
     {
-        if (gap.IsOfLostHistory || gap.Earliest <= Position)
+        if (gap.IsOfLostHistory || gap.Earliest <= Position || Stream.Link.Status.Leading.Elected == Term.Zero)
         {
             return false;
         }
@@ -211,11 +220,14 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
 
     private async Task SaveIfDueAsync(CancellationToken cancellation)
     {
-        if (!_needsSave || Stream.Clock.Now < _nextSave)
+        if (_needsSave && Stream.Clock.Now >= _nextSave)
         {
-            return;
+            await SaveAsync(cancellation).ConfigureAwait(false);
         }
+    }
 
+    private async Task SaveAsync(CancellationToken cancellation)
+    {
         try
         {
             await Stored.SaveAsync(Position, cancellation).ConfigureAwait(false);

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Options;
 namespace RaftActors.Hosting.Leaders;
 
 /// <summary>
-/// Runs an ordinary hosted service as a leader service: it starts when this node begins to lead, and stops when that ends.
+/// Runs an ordinary hosted service as a leader service: it starts when this node gets the job, and stops when the run is cancelled.
 /// </summary>
 internal sealed class HostedServiceRunner<TService>(IServiceProvider root) : ILeaderService
     where TService : class, IHostedService

@@ -13,7 +13,7 @@ internal static class LeaderLogLines
     public static void Failed(ILoggingAdapter log, Exception cause, string service, LeaderContext leader, TimeSpan backoff) =>
         log.Event(631).Error(
             cause,
-            "Stream {StreamName}: the leader service {Service} failed in term {Term}. If this node still leads, it restarts in {Backoff}.",
+            "Stream {StreamName}: the leader service {Service} failed in term {Term}. If this node keeps it, it restarts in {Backoff}.",
             leader.Stream.Definition.Label, service, leader.Term, backoff);
 
     public static void ReaderFailed(
@@ -36,6 +36,7 @@ internal static class LeaderLogLines
     public static void IgnoresCancellation(ILoggingAdapter log, string service, LeaderContext leader, TimeSpan time) =>
         log.Event(632).Warning(
             "Stream {StreamName}: the leader service {Service} of term {Term} still runs {Time} after it was cancelled. "
-            + "It must observe its cancellation token; it is not started again on this node until it has ended.",
+            + "It must observe its cancellation token. Its successor waits for at most the host's ShutdownTimeout, and this node "
+            + "starts no other run until it has ended.",
             leader.Stream.Definition.Label, service, leader.Term, time);
 }

@@ -4,4 +4,8 @@ namespace RaftActors.Hosting.Leaders;
 /// <param name="Service">The application's class.</param>
 /// <param name="Name">The stream or catalog.</param>
 /// <param name="Reader">The reader's name, if it is one.</param>
-internal sealed record LeaderServiceKey(Type Service, string Name, string? Reader = null);
+internal sealed record LeaderServiceKey(Type Service, string Name, string? Reader = null)
+{
+    /// <summary>Identifies it among the nodes, and names it in messages. The class's name is without the version of any assembly.</summary>
+    public string JobName => Reader is null ? $"leader service {Service}" : $"reader '{Reader}'";
+}

@@ -50,7 +50,7 @@ internal sealed class ReaderMeasure
 
     /// <summary>How far a reader of a stream that this node leads is, -1 before its start, and its last failure or empty.</summary>
     public static (string Name, long Position, string Failure) ProgressOf(RaftStream stream, string reader) =>
-        Running.Where(r => r.Value._stream == stream && r.Key.Reader == reader && !r.Key.Term.IsCancellationRequested)
+        Running.Where(r => r.Value._stream.Link == stream.Link && r.Key.Reader == reader && !r.Key.Term.IsCancellationRequested)
             .Select(r => r.Value).FirstOrDefault() is { } found
             ? (reader, Volatile.Read(ref found._deletions) > 0 ? long.MaxValue : Volatile.Read(ref found._position), found._failure ?? "")
             : (reader, -1, "");

@@ -3,13 +3,12 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Hosting.Leaders;
 
-/// <summary>Whether a leader service gets to run during one term. Its host writes, and the node's actor reads.</summary>
+/// <summary>Whether a leader service gets to run during one run. Its host writes, and the node's actor reads.</summary>
 internal sealed class ServiceProgress(string name, RaftClock clock)
 {
-    private volatile Outage? _outage = new(clock.Now, "its run of an earlier term hangs, and ignores its cancellation", null);
+    private volatile Outage? _outage;
 
-    /// <summary>The earlier term's run has ended, or this term's has returned.</summary>
-    public void Clear() => _outage = null;
+    public void OnCancelled() => _outage = new Outage(clock.Now, "its run hangs, and ignores its cancellation", null);
 
     public void OnStarted() => _outage = _outage is { } outage ? outage with { RestartedAt = clock.Now } : null;
 

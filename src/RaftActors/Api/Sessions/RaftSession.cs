@@ -69,6 +69,7 @@ public sealed class RaftSession : IAsyncDisposable
         AwaitedCall<ProposalAnswer> command = new(CallKind.Command, data.ToArray())
         {
             Key = key,
+            Job = JobRun.Current,
             Deadline = _clock.Now + (timeout ?? _link.Settings.ClientTimeout),
             Span = RaftTrace.IsOn && Activity.Current is { } caller ? caller.Context : default,
         };

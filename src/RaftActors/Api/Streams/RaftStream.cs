@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using RaftActors.Features.Jobs;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Host;
@@ -240,7 +241,10 @@ public sealed partial class RaftStream : IStreamOperator
     public Task<MembershipAnswer> ChangeMembershipAsync(MembershipChange change, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
-        return AskAsync(new PendingMembershipChange(change), timeout ?? _link.Settings.CatchUpTimeout * 2, cancellationToken);
+        TimeSpan limit = timeout ?? _link.Settings.CatchUpTimeout * 2;
+        return change is MembershipChange.Remove removal && _link.Status.Work.Jobs.Holders.Contains(removal.Id)
+            ? RemoveAfterJobsAsync(removal, limit).WaitAsync(cancellationToken)
+            : AskAsync(new PendingMembershipChange(change), limit, cancellationToken);
     }
 
     /// <summary>
@@ -370,8 +374,28 @@ public sealed partial class RaftStream : IStreamOperator
 
         proposal.Begin(data, options, isCopy);
         proposal.SetTimeout(_clock.Now, options.Timeout, _link.Settings);
-        _link.Gate.Submit(proposal);
+        JobRun.Submit(proposal, _link);
         return null;
+    }
+
+    /// <summary>On the leader: moves the jobs off members that are about to be removed. Repeat it until it returns true.</summary>
+    internal bool TryVacate(params NodeId[] leaving)
+    {
+        _link.Gate.Node?.Tell(new MembersLeaving(leaving), ActorRefs.NoSender);
+        return !_link.Status.Work.Jobs.Holders.Intersect(leaving).Any();
+    }
+
+    /// <summary>Gives the jobs of a member half of the time to finish, while they can still write, and then removes it.</summary>
+    private async Task<MembershipAnswer> RemoveAfterJobsAsync(MembershipChange.Remove removal, TimeSpan limit)
+    {
+        TimeSpan began = _clock.Now;
+        while (!TryVacate(removal.Id) && _clock.Now - began < limit / 2)
+        {
+            await Task.Delay(_link.Settings.HeartbeatInterval).ConfigureAwait(false);
+        }
+
+        TimeSpan left = limit - (_clock.Now - began);
+        return await AskAsync(new PendingMembershipChange(removal), left, CancellationToken.None).ConfigureAwait(false);
     }
 
 #pragma warning disable CS1998

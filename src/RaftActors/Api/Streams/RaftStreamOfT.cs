@@ -154,7 +154,7 @@ public partial class RaftStream<TCommand, TResult>
     /// <summary>
     /// Serializes a command, proposes it once the stream has started, and deserializes its result. Any outcome other than committed throws.
     /// </summary>
-    private async Task<T> SendAsync<T>(object command, TimeSpan? timeout, CancellationToken cancellationToken)
+    internal async Task<T> SendAsync<T>(object command, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         ProposeOptions options = timeout is null ? ProposeOptions.Default : new ProposeOptions { Timeout = timeout };
         byte[] data = _codec.EncodeCommand(command, Declared<TCommand>.Shape);

@@ -8,12 +8,18 @@ internal sealed class WatchedWork
 {
     private ImmutableArray<Func<StallCheck, string?>> _all = [];
 
+    /// <summary>What is known about the work that only one member does at a time.</summary>
+    public JobBoard Jobs { get; } = new();
+
     /// <param name="whyStuck">Null while all is well. The node's actor calls it, so it must return at once.</param>
     /// <param name="until">Cancelled when the work is over.</param>
-    public void Add(Func<StallCheck, string?> whyStuck, CancellationToken until)
+    public void Add(Func<StallCheck, string?> whyStuck, CancellationToken until) => until.Register(Add(whyStuck));
+
+    /// <summary>Returns the action to call when the work is over.</summary>
+    public Action Add(Func<StallCheck, string?> whyStuck)
     {
         ImmutableInterlocked.Update(ref _all, all => all.Add(whyStuck));
-        until.Register(() => ImmutableInterlocked.Update(ref _all, all => all.Remove(whyStuck)));
+        return () => ImmutableInterlocked.Update(ref _all, all => all.Remove(whyStuck));
     }
 
     public string? WhyStuck(StallCheck check)

@@ -5,8 +5,8 @@ using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Client.Readers;
 
-/// <summary>Reads and records a reader's position. With a term, a former leader cannot overwrite that of its successor.</summary>
-internal sealed class NamedReader(RaftStream stream, ObjectCodec codec, string name, Term term = default)
+/// <summary>Reads and records a reader's position.</summary>
+internal sealed class NamedReader(RaftStream stream, ObjectCodec codec, string name)
 {
     /// <summary>The position as this member has applied it; null if there is none.</summary>
     public async Task<LogIndex?> FindAsync(CancellationToken cancellation)
@@ -43,8 +43,7 @@ internal sealed class NamedReader(RaftStream stream, ObjectCodec codec, string n
     public async Task<LogIndex> SaveAsync(LogIndex position, CancellationToken cancellation)
     {
         byte[] data = CommandEnvelope.Wrap(EnvelopeKind.Reader, position.Value, name, []);
-        ProposeOptions options = new() { ExpectedTerm = term };
-        ProposalAnswer answer = await stream.ProposeAsync(data, options, cancellation).ConfigureAwait(false);
+        ProposalAnswer answer = await stream.ProposeAsync(data, null, cancellation).ConfigureAwait(false);
         TypedAnswers.ResultOf<object?>(codec, answer);
         return ((ProposalCommitted)answer).Index;
     }

@@ -78,6 +78,9 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     /// </summary>
     public TimeSpan RunDeadline { get; init; }
 
+    /// <summary>The run of a job of this stream that has made the proposal; null for any other proposal.</summary>
+    public JobRun? Job { get; set; }
+
     /// <summary>The client session, and the number of the command within it; 0 without one.</summary>
     public SessionSerial Session { get; set; }
 
@@ -304,6 +307,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     {
         base.ResetForReuse();
         _measure = null;
+        Job = null;
         _state = default;
         Data = default;
         _result = default;
@@ -313,10 +317,11 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
 
     /// <summary>
     /// Reports an answer to the member's health; null stands for a success. Two answers do not count: successful session keep-alives must
-    /// not hide that commands fail, and a proposer that forbids forwarding expects to be redirected.
+    /// not hide that commands fail, and a proposer that forbids forwarding expects to be redirected. A job's run learns of every answer.
     /// </summary>
     private void NoteAnswer(ProposalAnswer? failure)
     {
+        Job?.OnAnswered(failure);
         bool isSessionControlSuccess = failure is null && Kind == EntryKind.Session;
         bool isExpectedRedirect = failure is NotLeader && !Forward;
         NoteOutcome(failure, counts: !isSessionControlSuccess && !isExpectedRedirect);

@@ -65,6 +65,9 @@ internal class RetryableCall(CallKind kind, ReadOnlyMemory<byte> data = default)
     /// </summary>
     public ActivityContext Span { get; init; }
 
+    /// <summary>For a command of an explicit session: the run of a job that has made it, whose fence each attempt has to pass.</summary>
+    public JobRun? Job { get; init; }
+
     /// <summary>
     /// True if the call has proved too large for a remote member, so that it stays with the member in this process, if there is any.
     /// </summary>

@@ -226,8 +226,14 @@ internal sealed class SessionActor : RetryActor
     private sealed class SessionRunner(SessionActor owner) : RetryRunner(owner._engine, owner._clock)
     {
         // Not counted against max-open-requests: the command already is.
-        protected override void Send(Attempt attempt) =>
-            owner._link.Gate.SendUncounted(LocalRequest(attempt, attempt.Call.Data, owner._link.Settings, Now));
+        protected override void Send(Attempt attempt)
+        {
+            ClientRequest request = LocalRequest(attempt, attempt.Call.Data, owner._link.Settings, Now);
+            if (attempt.Call.Job?.TryAdmit((PendingProposal)request, owner._link) != false)
+            {
+                owner._link.Gate.SendUncounted(request);
+            }
+        }
 
         protected override void OnLocalAnswer(Attempt attempt, object answer) =>
             Actor.Tell(new AttemptEnded(attempt, answer), ActorRefs.NoSender);

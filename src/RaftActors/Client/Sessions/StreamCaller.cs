@@ -110,6 +110,11 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     /// </summary>
     public async Task<T> ProposeAsync<T>(object command, CancellationToken cancellationToken)
     {
+        if (JobRun.Current?.Refusal is { } refusal)
+        {
+            throw new ProposalFailedException(refusal);
+        }
+
         byte[] data = Format.EncodeCommand(command);
         Activity? span = RaftTrace.BeginCommand(options.Stream);
         string? error = null;

@@ -13,6 +13,7 @@ using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.Compaction;
 using RaftActors.Internal.Members.Node.FeatureHosting;
 using RaftActors.Internal.Members.Node.Health;
+using RaftActors.Internal.Members.Node.Jobs;
 using RaftActors.Internal.Members.Node.Journaling;
 using RaftActors.Internal.Members.Node.Readers;
 using RaftActors.Internal.Members.Node.Writes;
@@ -96,6 +97,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     /// </summary>
     private readonly BackupFeed _backups;
 
+    /// <summary>Starts the application's jobs, such as leader services, when the features say so.</summary>
+    private readonly MemberJobs _jobs;
+
     /// <summary>
     /// Collects the results of the recovery from the journal and the snapshot store, and builds the core from them. Null once the node has
     /// started and <see cref="Core"/> exists, so it also shows whether the node is still starting.
@@ -148,6 +152,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, builds, storage);
         _features = new FeatureHost(this, environment, machine, ports);
         _backups = new BackupFeed(this, clock, _health, machine, _features);
+        _jobs = new MemberJobs(link, clock, Self, LeaderJobs.Of(Context.System));
         ReplaySource replay = new(this, stateMachine, journalReads, snapshots, storage);
         _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features, replay, environment);
 
@@ -289,6 +294,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         (string reason, RefusalCode code) = RequestGate.Closed;
         Link.Gate.Close(Self, reason, code);
         Link.Status.Leading.SetElected(Term.Zero, Context.System.EventStream);
+        _jobs.Close();
         _peers.Heartbeats.Stop();
         _requests.AbandonAll(reason, code);
     }
@@ -382,6 +388,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _storage.Start(start);
         _watcher?.OnStarted(core);
         _features.Start(start.Verdict);
+        _features.Step(_jobs.Attach());
         Step(new RaftInput.Start());
         if (IsEnding && Link.Definition.Import is not null)
         {
@@ -535,9 +542,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 Fail(failed.Reason, failed.Cause);
                 break;
             case BeginShutdown:
+                _jobs.Notify();
                 _drain.ShutDownIfAsked();
                 break;
             case StopNode:
+                _jobs.Notify();
                 _drain.Begin();
                 break;
             case Terminated terminated:
@@ -689,6 +698,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _inputs.Clear();
         Link.Status.Leading.SetElected(Term.Zero, Context.System.EventStream);
         Link.Gate.Close(Self, reason, code);
+        _jobs.Close();
         _requests.AbandonAll(reason, code);
         _peers.Missing.Stop();
         _peers.Heartbeats.Stop();

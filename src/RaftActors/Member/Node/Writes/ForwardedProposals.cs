@@ -270,13 +270,19 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
 
     /// <summary>
     /// Builds the form in which a proposal is sent to the leader. A tracked one gets its token as the entry's key, so that this member can
-    /// recognize it in the log, and the current term as its expected term, so that it can enter the log in no other.
+    /// recognize it in the log, and the current term as its expected term, so that it can enter the log in no other. A job's write
+    /// expects the term that its run is granted.
     /// </summary>
     private static ForwardedProposal ToWireForm(PendingProposal proposal, ulong token, Term term, TimeSpan now)
     {
         bool isTracked = proposal.State.IsTracked;
         ulong key = isTracked ? token : proposal.Key;
         Term expectedTerm = isTracked ? term : proposal.ExpectedTerm;
+        if (proposal is { Job: { } run, ExpectedTerm.Value: 0 })
+        {
+            expectedTerm = run.GrantedTerm;
+        }
+
         return new ForwardedProposal(token, key, expectedTerm, proposal.ClientDeadline - now, proposal.Data)
         {
             Kind = proposal.Kind,

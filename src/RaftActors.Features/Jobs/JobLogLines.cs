@@ -1,0 +1,9 @@
+namespace RaftActors.Features.Jobs;
+
+internal static class JobLogLines
+{
+    public static void Resigns(EffectQueue log, string job, NodeId holder) => log.Event(633).Warning(
+        "Stream {Stream} node {Node}: {Job} has not ended properly on node {Peer}. This leader ends its term, so that the run can write "
+        + "nothing more and another can begin.",
+        job, holder);
+}
