@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Hosting.Problems;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting;
@@ -176,7 +177,7 @@ public sealed class RaftCatalog<TCommand>
 
         // The time that readers take does not count.
         TimeSpan used = Link.Now - began;
-        if (waitsForReaders && Link.Readers.Count > 0)
+        if (waitsForReaders && (Link.Readers.Count > 0 || ReaderDrain.KnownReaders(Link).Any()))
         {
             await _host.WaitForReadersAsync(what, id, cancellationToken).ConfigureAwait(false);
         }
@@ -186,6 +187,7 @@ public sealed class RaftCatalog<TCommand>
             async limit =>
             {
                 await Link.WriteAsync(new CatalogCommand.Delete(id), limit).ConfigureAwait(false);
+                JobRun.Current?.OnDeleted(new StreamId(id));
                 await Link.View.UntilAsync(s => !s.Nodes.Values.Any(n => n.IsUp && n.Obsolete.Contains(id)), limit).ConfigureAwait(false);
                 return true;
             },

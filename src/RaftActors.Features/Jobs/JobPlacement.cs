@@ -143,7 +143,7 @@ internal sealed class JobPlacement : Feature
         Review(answered: from);
     }
 
-    /// <summary>Lets the runs of the previous term finish their work, unless another run may have begun since they could last write.</summary>
+    /// <summary>Lets the runs of the previous term finish, unless another run may have begun since they could last write.</summary>
     private void ExtendRuns(NodeId from, JobReport report)
     {
         foreach (JobState job in report.Jobs.Where(job => job.WritesIn != Term.Zero && job.WritesIn >= _previousTerm))

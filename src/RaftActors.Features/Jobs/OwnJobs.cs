@@ -113,7 +113,7 @@ internal sealed class OwnJobs : Feature
         }
     }
 
-    /// <summary>Such a leader does not wait for a cancelled run. Refusing that run's last writes would only have more work repeated.</summary>
+    /// <summary>Such a leader waits for no cancelled run. Refusing that run's last writes would only have more work repeated.</summary>
     private void OnLeaderOfEarlierRelease()
     {
         foreach (Slot slot in _slots.Values)

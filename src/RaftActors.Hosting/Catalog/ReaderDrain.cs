@@ -4,7 +4,7 @@ using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting.Catalog;
 
-/// <summary>Waits until the durable readers of a catalog's stream have handled its commands, wherever it is led.</summary>
+/// <summary>Waits until the durable readers of a catalog's stream have handled its commands, wherever they run.</summary>
 internal sealed class ReaderDrain
 {
     /// <summary>Handlers may write to their stream, so it stays open. A steady writer must not put off its deletion for ever.</summary>
@@ -34,12 +34,21 @@ internal sealed class ReaderDrain
         }
     }
 
+    /// <summary>Which node has which reader, as far as the nodes have told each other.</summary>
+    public static IEnumerable<(NodeId Node, string Name)> KnownReaders(CatalogLink catalog) =>
+        from stream in catalog.Streams.All
+        where stream.Definition.IsCatalog && stream.Definition.Name == catalog.Name
+        from known in stream.Link.Status.Work.Jobs.Known
+        let reader = LeaderServiceKey.ReaderIn(known.Job)
+        where reader is not null
+        select (known.Member, reader);
+
     /// <summary>Waits until all readers are at that index. Returns the stream's end by then, or null if they are there too.</summary>
     private async Task<long?> ReachAsync(long target, CancellationToken cancellationToken)
     {
         for (int poll = 1; _catalog.View.State is var state && state.Find(_id) is { } stream; poll++)
         {
-            ReaderPositions? answer = await AskLeaderAsync(state, stream).WaitAsync(cancellationToken).ConfigureAwait(false);
+            ReaderPositions? answer = await AskAsync(state, stream).WaitAsync(cancellationToken).ConfigureAwait(false);
             var behind = answer?.Readers.Where(reader => reader.Position < target).ToArray() ?? [];
             if (answer is not null && behind is [])
             {
@@ -75,26 +84,40 @@ internal sealed class ReaderDrain
             + "Repeat the call, or drop what they have not read with ForceDeleteAsync."));
     }
 
-    /// <summary>Asks the node that has answered last time, or else all holders.</summary>
-    private async Task<ReaderPositions?> AskLeaderAsync(CatalogState state, Placement stream)
+    /// <summary>
+    /// Asks the node that has answered for all readers last time, or else all holders. A reader that the leader lacks runs on another
+    /// member. Null if none has answered.
+    /// </summary>
+    private async Task<ReaderPositions?> AskAsync(CatalogState state, Placement stream)
     {
         uint[] nodes = _leader is { } known && stream.IsHeldBy(known) ? [known] : [.. stream.Holders];
-        (ReaderPositions? unknown, _leader) = (null, null);
-        await foreach (var asked in Task.WhenEach(nodes.Select(AskAsync)).ConfigureAwait(false))
+        _leader = null;
+        ReaderPositions? unknown = null;
+        ReaderPositions? merged = null;
+        List<(string Name, long Position, string Failure)> readers =
+            [.. KnownReaders(_catalog).Where(reader => stream.IsHeldBy(reader.Node.Value)).Select(reader => (reader.Name, -1L, ""))];
+        await foreach (var asked in Task.WhenEach(nodes.Select(AskNodeAsync)).ConfigureAwait(false))
         {
             (uint node, ReaderPositions? answer) = await asked.ConfigureAwait(false);
-            if (answer is not null && answer != ReaderPositions.Unknown)
+            if (answer is null || answer == ReaderPositions.Unknown)
             {
-                _leader = node;
-                return answer;
+                unknown ??= answer;
+                continue;
             }
 
-            unknown ??= answer;
+            readers = [.. answer.Readers.Concat(readers).OrderByDescending(r => r.Position).DistinctBy(r => r.Name)];
+            bool isFirst = merged is null;
+            merged = new ReaderPositions(Math.Max(answer.Applied, merged?.Applied ?? 0), readers);
+            if (readers.TrueForAll(reader => reader.Position >= 0))
+            {
+                _leader = isFirst ? node : null;
+                break;
+            }
         }
 
-        return unknown;
+        return merged ?? unknown;
 
-        async Task<(uint, ReaderPositions?)> AskAsync(uint node) =>
+        async Task<(uint, ReaderPositions?)> AskNodeAsync(uint node) =>
             (node, await _catalog.AskReadersAsync(state.Nodes[node], _id, AnswerWithin).ConfigureAwait(false));
     }
 }

@@ -46,7 +46,7 @@ internal sealed class LeaderServiceHost(
         }
         else if (catalog is not null)
         {
-            stream.Link.Status.Work.Add(new TenantCoverage(key.JobName, catalog, stream.Link.Status.Work.Jobs).WhyIncomplete);
+            stream.Link.Status.Work.Watch(new TenantCoverage(key.JobName, catalog, stream.Link.Status.Work.Jobs).WhyIncomplete);
         }
 
         return Task.CompletedTask;
@@ -65,7 +65,7 @@ internal sealed class LeaderServiceHost(
     {
         LeaderContext leader = new(system, run.Stream, run.Term, catalog);
         ServiceProgress progress = new(key.Service.Name, run.Stream.Clock);
-        Action stopWatching = run.Stream.Link.Status.Work.Add(progress.WhyStuck);
+        Action stopWatching = run.Stream.Link.Status.Work.Watch(progress.WhyStuck);
 
         // Until it is cancelled, a reader is judged by its position.
         Task work = RepeatAsync(leader, key.Reader is null ? progress : null, run.Cancellation);

@@ -10,7 +10,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Leaders;
 
-/// <summary>A hosted service that takes an order from a database, works on it, and marks it as shipped, while it moves between nodes.</summary>
+/// <summary>A hosted service that takes an order from a database, works on it and marks it as shipped, while it moves.</summary>
 [Collection(VirtualTime.Name)]
 public sealed class JobMoveSpec : IAsyncLifetime
 {

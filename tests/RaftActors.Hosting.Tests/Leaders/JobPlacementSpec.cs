@@ -156,12 +156,12 @@ public sealed class JobPlacementSpec
     {
         ConcurrentQueue<long> read = new();
         await using VirtualHosts cluster =
-            await StartAsync(new(), host => host.Services.AddSingleton(read).AddRaftReader<SlowReader>(Name, "outbox"));
-        RaftStream<Add, long> counter = cluster.System(await LeaderAsync(cluster)).GetRaftStream<Add, long>(Name);
-        await Task.WhenAll(Enumerable.Range(1, 10).Select(amount => counter.ProposeAsync(new Add(amount))));
+            await StartCatalogAsync(new(), host => host.Services.AddSingleton(read).AddRaftReader<SlowReader>("accounts", "outbox"));
+        CatalogStream<Deposit> account = await cluster.Catalog(1).CreateAsync("a", [new NodeId(1), new NodeId(2), new NodeId(3)]);
+        await Task.WhenAll(Enumerable.Range(1, 10).Select(amount => account.Local!.ProposeAsync(new Deposit(amount))));
         await Poll.UntilAsync(() => read.Count == 3);
 
-        await counter.Stream.TransferLeadershipAsync();
+        Assert.IsType<LeadershipTransferred>(await account.Local!.Stream.TransferLeadershipAsync());
         await DelayAsync(10);
 
         Assert.Equal(Enumerable.Range(1, 10).Select(amount => (long)amount), read);
@@ -215,6 +215,40 @@ public sealed class JobPlacementSpec
         Assert.Contains("runs on no node for 1 streams, such as 'far'", await ProblemsAsync(cluster), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Deletion_must_wait_for_a_reader_that_only_a_follower_has()
+    {
+        ConcurrentQueue<long> read = new();
+        await using VirtualHosts cluster = await StartCatalogAsync(
+            new(), host => _ = NodeOf(host) == 3 ? host.Services.AddSingleton(read).AddRaftReader<SlowReader>("accounts", "outbox") : null);
+        CatalogStream<Deposit> account = await cluster.Catalog(1).CreateAsync("a", [new NodeId(1), new NodeId(2), new NodeId(3)]);
+        await Task.WhenAll(Enumerable.Range(1, 10).Select(amount => account.ProposeAsync(new Deposit(amount))));
+        Assert.NotEqual(3u, (await account.Local!.Stream.GetStatusAsync()).Leader.Value);
+
+        await cluster.Catalog(4).DeleteAsync("a");
+
+        Assert.Equal(10, read.Count);
+    }
+
+    [Fact]
+    public async Task Service_that_deletes_its_own_tenant_must_still_write_to_others()
+    {
+        TaskCompletionSource<Func<Task>> work = new();
+        RecordedService.Runs runs = new() { Work = async run => await (run.Leader.Name == "a" ? (await work.Task)() : Task.CompletedTask) };
+        _workers.Add(1);
+        await using VirtualHosts cluster = await StartCatalogAsync(runs);
+        await cluster.Catalog(1).CreateAsync("a", [new NodeId(1), new NodeId(2), new NodeId(3)]);
+        CatalogStream<Deposit> audit = await cluster.Catalog(1).CreateAsync("audit");
+
+        work.SetResult(async () =>
+        {
+            await cluster.Catalog(1).DeleteAsync("a");
+            await audit.ProposeAsync(new Deposit(1));
+        });
+
+        await Poll.UntilAsync(() => audit.QueryAsync(new Balance()), balance => balance == 1);
+    }
+
     private static Task DelayAsync(int seconds) => Task.Delay(TimeSpan.FromSeconds(seconds));
 
     private static int Next(int node) => (node % 3) + 1;
@@ -262,12 +296,13 @@ public sealed class JobPlacementSpec
         Timeouts = HostCluster.ProductDefaults,
     });
 
-    private Task<VirtualHosts> StartCatalogAsync(RecordedService.Runs runs) => ReadyAsync(new(
+    private Task<VirtualHosts> StartCatalogAsync(RecordedService.Runs runs, Action<IHostApplicationBuilder>? more = null) => ReadyAsync(new(
         4,
         host =>
         {
             host.Services.AddRaftCatalog<Account, Deposit>("accounts");
             AddService(host, "accounts", runs);
+            more?.Invoke(host);
         })
     {
         Timeouts = HostCluster.ProductDefaults,
@@ -282,9 +317,9 @@ public sealed class JobPlacementSpec
         }
     }
 
-    private sealed class SlowReader(ConcurrentQueue<long> read) : IRaftReader<Add>
+    private sealed class SlowReader(ConcurrentQueue<long> read) : IRaftReader<Deposit>
     {
-        public Task ReadAsync(AppliedCommand<Add> applied, LeaderContext leader, CancellationToken cancellationToken)
+        public Task ReadAsync(AppliedCommand<Deposit> applied, LeaderContext leader, CancellationToken cancellationToken)
         {
             read.Enqueue(applied.Command.Amount);
             return Task.Delay(300, CancellationToken.None);

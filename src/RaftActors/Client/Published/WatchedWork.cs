@@ -13,10 +13,10 @@ internal sealed class WatchedWork
 
     /// <param name="whyStuck">Null while all is well. The node's actor calls it, so it must return at once.</param>
     /// <param name="until">Cancelled when the work is over.</param>
-    public void Add(Func<StallCheck, string?> whyStuck, CancellationToken until) => until.Register(Add(whyStuck));
+    public void Add(Func<StallCheck, string?> whyStuck, CancellationToken until) => until.Register(Watch(whyStuck));
 
     /// <summary>Returns the action to call when the work is over.</summary>
-    public Action Add(Func<StallCheck, string?> whyStuck)
+    public Action Watch(Func<StallCheck, string?> whyStuck)
     {
         ImmutableInterlocked.Update(ref _all, all => all.Add(whyStuck));
         return () => ImmutableInterlocked.Update(ref _all, all => all.Remove(whyStuck));

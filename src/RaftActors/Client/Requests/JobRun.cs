@@ -32,6 +32,9 @@ internal sealed class JobRun(RaftStream stream, string job, Term term) : IJobRun
     private volatile bool _isRevoked;
     private volatile bool _hasEnded;
 
+    /// <summary>True once the run has deleted its own stream. It then has no successor, and needs no fence.</summary>
+    private volatile bool _hasDeletedStream;
+
     /// <summary>The run that the current asynchronous flow belongs to; null for none.</summary>
     public static JobRun? Current => Flow.Value;
 
@@ -59,14 +62,14 @@ internal sealed class JobRun(RaftStream stream, string job, Term term) : IJobRun
     public bool HasEnded => _hasEnded;
 
     /// <summary>The answer to each write of a revoked run; null while it is not revoked.</summary>
-    public ProposalRefused? Refusal => _isRevoked
+    public ProposalRefused? Refusal => _isRevoked && !_hasDeletedStream
         ? new(RefusalCode.TermChanged, $"the write comes from a run of {job} that has been replaced, or has not ended in time")
         : null;
 
     /// <summary>Submits a write of the application, behind the fence of the run that makes it, if any.</summary>
     public static void Submit(PendingProposal proposal, StreamLink link)
     {
-        if (Current is not { } run || run is { _hasEnded: true, _isRevoked: false })
+        if (Current is not { } run || run is { _hasEnded: true, _isRevoked: false } or { _hasDeletedStream: true })
         {
             link.Gate.Submit(proposal);
         }
@@ -78,6 +81,8 @@ internal sealed class JobRun(RaftStream stream, string job, Term term) : IJobRun
 
     /// <summary>Makes the calling asynchronous method, and all that it starts, part of this run.</summary>
     public void Enter() => Flow.Value = this;
+
+    public void OnDeleted(StreamId deleted) => _hasDeletedStream |= deleted == stream.Id;
 
     public void OnReturned() => _returned.TrySetResult();
 

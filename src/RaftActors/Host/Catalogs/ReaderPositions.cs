@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftActors.Internal.Host.Catalogs;
 
-/// <summary>A leader's answer about the durable readers of its stream.</summary>
+/// <summary>The answer about a stream's durable readers, from its leader or from a member that runs one of them.</summary>
 /// <param name="Applied">Every command that was acknowledged before the question is at or below this index.</param>
 /// <param name="Readers">How far each reader has handled the log, and its last failure or empty.</param>
 internal sealed record ReaderPositions(long Applied, IReadOnlyList<(string Name, long Position, string Failure)> Readers)

@@ -156,8 +156,8 @@ internal static class AdminVerbs
 
     private static async Task<AdminReply> ReadersAsync(RaftStreams node, StreamId id) => new(
         true,
-        node.TryGetStream(id, out RaftStream? stream) && stream.LeadingTerm != Term.Zero
-        && node.Environment.Catalogs.Named(stream.Definition.Catalog) is { } catalog
+        node.TryGetStream(id, out RaftStream? stream) && node.Environment.Catalogs.Named(stream.Definition.Catalog) is { } catalog
+        && (stream.LeadingTerm != Term.Zero || Array.Exists(catalog.ReadersOf(stream), reader => reader.Position >= 0))
         && await stream.ReadBarrierAsync().ConfigureAwait(false) is ReadCompleted read
             ? [.. new ReaderPositions(read.AppliedIndex.Value, catalog.ReadersOf(stream)).ToLines()]
             : []);

@@ -76,7 +76,7 @@ internal sealed class MemberJobs(StreamLink link, RaftClock clock, IActorRef nod
         _unplaced = whyUnplaced is null ? null : (whyUnplaced, _unplaced?.Since ?? clock.Now);
         if (_unplaced is not null)
         {
-            _stopWatching ??= link.Status.Work.Add(WhyUnplaced);
+            _stopWatching ??= link.Status.Work.Watch(WhyUnplaced);
         }
     }
 
