@@ -129,6 +129,13 @@ internal sealed class ElectionLogic
             return;
         }
 
+        // The election for which this member has stored its term or vote may still be waiting for the other disks.
+        if (_state.DiskAllowance.IsRunning)
+        {
+            _state.Clock.Restart(_state.Now);
+            return;
+        }
+
         // With staggered timeouts, the first voter campaigns so early that the others may still refuse it because of the old leader.
         if (!_state.Leader.IsNone && _state.Options is { ElectionOrder: not 0, PreVote: true })
         {
@@ -266,10 +273,17 @@ internal sealed class ElectionLogic
 
     /// <summary>
     /// Handles a round of votes or pre-votes that has timed out undecided (Raft paper section 5.2, split votes). The member starts another
-    /// round, or becomes a follower if it may no longer campaign by itself.
+    /// round, or becomes a follower if it may no longer campaign by itself. A candidate with a slow disk first gives the voters that have
+    /// not answered the time to write their votes.
     /// </summary>
     public void OnVoteTimeout()
     {
+        if (_state.Role == Role.Candidate && _state.DiskAllowance.IsRunning && AwaitsVote())
+        {
+            _state.Clock.StartVoteTimer(silentRounds: 0);
+            return;
+        }
+
         // Back off only if nobody answered: when thousands of streams elect at once, an answer may take longer than a round. Candidates
         // that have split the votes did hear each other, and retry after the usual random timeout.
         _unansweredRounds = _state.Tally is { IsSilent: true } ? Math.Min(_unansweredRounds + 1, MaxDoublings) : 0;
@@ -288,6 +302,9 @@ internal sealed class ElectionLogic
             _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, reason);
         }
     }
+
+    /// <summary>True if a voter other than the lost leader has yet to answer this candidate, which counts as a voter itself.</summary>
+    private bool AwaitsVote() => OtherVoters().Add(_state.Self).Any(id => id != _failover.MissingLeader && !_state.Tally!.HasAnswerOf(id));
 
     /// <summary>
     /// Campaigns without waiting for a timeout, for example at an operator's request. It does nothing if this member leads or campaigns
@@ -339,6 +356,7 @@ internal sealed class ElectionLogic
     /// </summary>
     public void OnDurable()
     {
+        _state.DiskAllowance.OnDurable();
         bool hasVoted = _state.Role == Role.Candidate && _state.TermMark <= _state.Outbox.Durable;
         if (hasVoted && !_state.Tally!.HasAnswerOf(_state.Self))
         {
@@ -362,6 +380,13 @@ internal sealed class ElectionLogic
         if (IsKnownToBeRemoved(from, request))
         {
             SendReply(from, request, VoteVerdict.CandidateIsRemoved);
+            return;
+        }
+
+        // A refusal would wait for the slow write, and then overtake this candidate's own request. The peer would store the new term
+        // first and its vote after that, which costs the election another write. The peer repeats its request anyway.
+        if (request.PreVote && _state.Role == Role.Candidate && _state.TermMark > _state.Outbox.Durable && _state.DiskAllowance.IsRunning)
+        {
             return;
         }
 
@@ -547,6 +572,7 @@ internal sealed class ElectionLogic
                 break;
 
             case QuorumOutcome.Lost:
+                _state.DiskAllowance.End();
                 _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, "a quorum rejected its vote request");
                 if (_failover.IsActive)
                 {

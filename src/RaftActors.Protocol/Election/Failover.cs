@@ -53,6 +53,9 @@ internal sealed class Failover(RaftState state)
     /// <summary>The leader that was given up, so that no voter waits for it because of its priority; none outside of a failover.</summary>
     public NodeId LostLeader => IsActive ? _lostLeader : NodeId.None;
 
+    /// <summary>The leader that was given up, for however long no leader is heard; otherwise none.</summary>
+    public NodeId MissingLeader => state.LeaderContactAt == _contactAt ? _lostLeader : NodeId.None;
+
     /// <summary>
     /// True once enough time has passed since the leader's crash for every voter to have begun its staggered campaign. A member that would
     /// be a poor leader, for example because its disk is slow, campaigns only then.

@@ -35,6 +35,7 @@ internal sealed class RoleTransitions
         if (term > _state.Term || !vote.IsNone)
         {
             _state.Persist(_state.TermState with { Term = term, VotedFor = vote });
+            _state.DiskAllowance.Begin();
         }
 
         // A leader that is replaced by its own transfer reports why it began the transfer.
@@ -81,6 +82,7 @@ internal sealed class RoleTransitions
             "A candidate must have won its pre-vote.");
         Invariant.That(_state.Role != Role.Leader, "A leader does not campaign.");
         _state.Persist(_state.TermState with { Term = _state.NextTerm, VotedFor = _state.Self });
+        _state.DiskAllowance.Begin();
         Enter(Role.Candidate, NodeId.None, reason);
         _state.Tally = new VoteTally(_state.Membership);
     }
@@ -172,7 +174,7 @@ internal sealed class RoleTransitions
 
     /// <summary>
     /// Sets the known leader, and counts it as heard now. If the leader changes, the reads that were forwarded to the previous one are
-    /// refused, so that their clients can retry.
+    /// refused, so that their clients can retry. A known leader means that the election is over.
     /// </summary>
     private void SetLeader(NodeId leader)
     {
@@ -180,6 +182,11 @@ internal sealed class RoleTransitions
         {
             _state.Leader = leader;
             _forwardedReads.RefuseAll("the leader changed");
+        }
+
+        if (!leader.IsNone)
+        {
+            _state.DiskAllowance.End();
         }
 
         _state.LeaderHeardAt = _state.Now;

@@ -158,8 +158,11 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         if (transfer.IsCaretaker)
         {
             AskSuccessor(leadership, transfer);
+            return;
         }
-        else if (state.Now >= transfer.EndsAt)
+
+        transfer = AllowForDisks(leadership, transfer);
+        if (state.Now >= transfer.EndsAt)
         {
             GiveUp(leadership, transfer, TransferOutcome.TimedOut);
         }
@@ -167,6 +170,33 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         {
             Advance(leadership, transfer, mayRepeat: true);
         }
+    }
+
+    /// <summary>
+    /// Returns the transfer with a later end if its target may still be writing its vote. Entries that the leader accepted meanwhile would
+    /// make the target lose, after it has deposed the leader. A slow target is as silent as a dead one, so shortly before the end the
+    /// leader stores its term once more, to learn how fast the disks are now. It does not if its own disk is known to lag behind theirs.
+    /// </summary>
+    private PendingTransfer AllowForDisks(Leadership leadership, PendingTransfer transfer)
+    {
+        DiskAllowance allowance = state.DiskAllowance;
+        if (!transfer.IsAsked || leadership.Writes.IsOverdue || transfer.EndsAt - state.Now > 2 * allowance.SlowFrom)
+        {
+            return transfer;
+        }
+
+        if (!transfer.TimesDisk)
+        {
+            state.Persist(state.TermState);
+            allowance.Begin();
+        }
+        else if (!allowance.IsRunning)
+        {
+            return transfer;
+        }
+
+        TimeSpan earliestEnd = state.Now + allowance.SlowFrom;
+        return transfer with { TimesDisk = true, EndsAt = earliestEnd > transfer.EndsAt ? earliestEnd : transfer.EndsAt };
     }
 
     /// <summary>

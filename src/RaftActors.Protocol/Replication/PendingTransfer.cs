@@ -36,4 +36,7 @@ internal sealed record PendingTransfer(long Ticket, NodeId Target, TimeSpan Ends
 
     /// <summary>True once the target has been sent <see cref="TimeoutNow"/>, and may become the leader at any moment.</summary>
     public bool IsAsked { get; init; }
+
+    /// <summary>True once the leader has begun a write that shows whether slow disks may be what delays the target's election.</summary>
+    public bool TimesDisk { get; init; }
 }

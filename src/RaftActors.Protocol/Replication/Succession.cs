@@ -46,7 +46,7 @@ internal sealed class Succession(RaftState state)
 
     /// <summary>
     /// True if the peer's latest append is recent, and took half an election timeout or more. An election needs two writes in a row, the
-    /// candidate's vote and a voter's, so with such disks it times out and is repeated.
+    /// candidate's vote and a voter's, so with such disks clients would notice it.
     /// </summary>
     public bool IsTooSlowToElect(PeerProgress peer) =>
         HasAnsweredRecently(peer) && peer.InFlight.LatestAnswerTime >= state.Options.ElectionTimeoutMin / 2;

@@ -46,6 +46,7 @@ internal sealed partial class RaftState
         Timers = new Timers(Effects);
         Quiescence = new Quiescence(Effects);
         Clock = new ElectionClock(options, Timers, new SeededRandom(options.RandomSeed ^ options.Self.Value));
+        DiskAllowance = new DiskAllowance(this);
     }
 
     /// <summary>The options in force. Tuning and the stored founding membership replace them while the member runs.</summary>
@@ -67,6 +68,9 @@ internal sealed partial class RaftState
 
     /// <summary>The randomized election timeout of a follower, and the timeout of a candidate's vote round.</summary>
     public ElectionClock Clock { get; }
+
+    /// <summary>The further time that an election gets while this member's disk is slow.</summary>
+    public DiskAllowance DiskAllowance { get; }
 
     /// <summary>Whether this member is quiesced: its stream is idle, so heartbeats and timers are stopped.</summary>
     public Quiescence Quiescence { get; }
