@@ -55,6 +55,29 @@ public sealed class UnsavedStreamSpec
         Assert.Equal(balance, await bank.BalanceAsync());
     }
 
+    [Theory]
+    [InlineData(5)]
+    [InlineData(50)]
+    public async Task A_stream_must_be_a_gap_while_backups_are_on_only_for_nodes_that_do_not_run_it(int deposits)
+    {
+        await using BackedUpBank bank = new() { IsOn = false };
+        await bank.StartAsync();
+        await bank.DepositAsync(deposits);
+        await bank.Hosts.StopAsync(1);
+        bank.IsOn = true;
+        bank.Streams = [];
+        await bank.Hosts.StartAsync(1);
+        await WaitAsync(40);
+        (_, string early) = await bank.DepositAsync(3, "a");
+        await WaitAsync(10);
+        await bank.Hosts.StopAsync(2, 3);
+        bank.Streams = [Main];
+        await Task.WhenAll(bank.Hosts.StartAsync(2), bank.Hosts.StartAsync(3));
+        await WaitAsync(20);
+
+        Expect(await bank.TryRestoreAsync("--until", early), 2, $"a gap .* in {Main}: no whole backup");
+    }
+
     [Fact]
     public async Task A_restored_node_that_waits_for_the_others_must_not_count_as_another_cluster()
     {

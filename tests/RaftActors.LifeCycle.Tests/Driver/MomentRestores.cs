@@ -141,9 +141,7 @@ internal sealed partial class MomentRestores(
 
         // The queries of the journal rightly fail at a record that the operator has not repaired yet.
         (DateTimeOffset from, DateTimeOffset until) = (moment - Past.ClockError - MaxLoss, moment + Past.ClockError);
-        Past.History history = Past.HistoryAt(moment);
-        bool isAmbiguous = moment < history.From + Past.FirstBackups && Past.HasEarlyFault(history);
-        return history.Has(Procedure.RepairJournal, from, until) || isAmbiguous ? null : moment;
+        return Past.HistoryAt(moment).Has(Procedure.RepairJournal, from, until) ? null : moment;
     }
 
     /// <summary>The commands since this time that the folder lists as skipped.</summary>

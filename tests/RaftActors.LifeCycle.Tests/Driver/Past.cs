@@ -58,9 +58,6 @@ internal sealed class Past
         _stops.Exists(stop => stop >= from && stop <= until)
         && _deletions.Exists(deletion => deletion.Tenant == tenant && deletion.From <= until && deletion.Until >= from);
 
-    /// <summary>The folder of a node that stops within seconds of its first backup may look like another cluster's.</summary>
-    public bool HasEarlyFault(History history) => HasFault(history.From, history.From + FirstBackups);
-
     public bool HasFolderFault(DateTimeOffset from, DateTimeOffset until) => _folderFaults.Exists(f => f.From <= until && f.Until >= from);
 
     /// <summary>The service since its foundation, a restore or a forced recovery.</summary>

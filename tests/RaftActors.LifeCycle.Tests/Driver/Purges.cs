@@ -11,10 +11,6 @@ internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients
     // The numbers of the command that has written the secret, and of the one that has deleted it.
     private (long Written, long Deleted) _secret;
 
-    // The nodes recognize each other's folders only after their first files.
-    private bool MayHaveForeignBackups => cluster.History > 0 || cluster.Past.HasEarlyFault(cluster.Past.Histories[0])
-        || cluster.Trace.Elapsed < 2 * Past.FirstBackups;
-
     /// <summary>Before the step: writes data, deletes it, and lets the readers pass it, unless they are away.</summary>
     public async Task DeleteSecretAsync()
     {
@@ -110,7 +106,7 @@ internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients
                 && !line.Contains(", stored results: ", StringComparison.Ordinal)
                 && !(deployments.MayDeferSnapshots && line.Contains("until the deployment is finalized", StringComparison.Ordinal))
                 && !line.Contains(", the backup folder ", StringComparison.Ordinal)
-                && !(MayHaveForeignBackups && line.Contains("backups of an earlier or another cluster", StringComparison.Ordinal))
+                && !(cluster.History > 0 && line.Contains("backups of an earlier or another cluster", StringComparison.Ordinal))
                 && !(cluster.Plan.Has(Procedure.LoseStores) && line.Contains("it was set aside", StringComparison.Ordinal))
                 && !line.Contains("it is no member", StringComparison.Ordinal)
                 && !line.Contains("their bytes are up to", StringComparison.Ordinal))),

@@ -169,9 +169,9 @@ internal sealed class ContinuousBackup
 
     /// <summary>
     /// The names of the node folders in the backup folder that are not known to be this cluster's, such as those of the cluster that it was
-    /// restored from. This cluster's retention does not delete their files.
+    /// restored from. This cluster's retention does not delete their files. Folders in which nothing was saved are left out.
     /// </summary>
-    public string[] ForeignFolders => _view.Foreign;
+    public string[] ForeignFolders => _view.ForeignWithData;
 
     /// <summary>Compares each member's log with the backup folder, before the member takes part.</summary>
     public OldDiskCheck OldDisk { get; }
@@ -373,7 +373,7 @@ internal sealed class ContinuousBackup
             }
         }
 
-        _streams.ForEach(stream => stream.ListIfUnsaved());
+        _streams.ForEach(stream => stream.ListIfUnsaved(isFirstFile: _writtenAt is null));
         _dormant.Prune(streams, now - _started.Now < StartTimeout);
         if (rows.Count > 0 || isRegular)
         {

@@ -10,6 +10,12 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// <param name="started">When this process has started.</param>
 internal sealed class FolderView(string root, long started)
 {
+    /// <summary>
+    /// By how many elections the term in a folder of this cluster may differ from this node's. Clusters that were restored from the same
+    /// backup take their terms from the date, and so are further apart.
+    /// </summary>
+    private const int MaxTermsApart = 7;
+
     /// <summary>The latest rows of each node folder in the backup folder, of any cluster, by the folder's name.</summary>
     private readonly SortedDictionary<string, NodeRows> _nodes = new(StringComparer.Ordinal);
 
@@ -29,12 +35,12 @@ internal sealed class FolderView(string root, long started)
     public NodeRows[] Cluster { get; private set; } = [];
 
     /// <summary>
-    /// The names of the node folders that are not known to be this cluster's, such as those of the cluster it was restored from.
+    /// The latest rows in the node folders that are not known to be this cluster's, such as those of the cluster it was restored from.
     /// </summary>
-    public string[] Foreign { get; private set; } = [];
+    public NodeRows[] ForeignRows { get; private set; } = [];
 
-    /// <summary>The latest rows in the <see cref="Foreign"/> folders.</summary>
-    public IEnumerable<NodeRows> ForeignRows => Foreign.Select(name => _nodes[name]);
+    /// <summary>The names of those folders of <see cref="ForeignRows"/> that may hold data of any stream.</summary>
+    public string[] ForeignWithData { get; private set; } = [];
 
     /// <summary>Lists the node folders again, and reads their new log files. It blocks.</summary>
     /// <param name="own">The folder that this process writes, which is not read; null if it has none yet.</param>
@@ -91,19 +97,29 @@ internal sealed class FolderView(string root, long started)
         .MaxBy(node => node.Last!.Time);
 
     /// <summary>
-    /// Finds the folders of this cluster. One that is being written is ours if it has a stream in the same term as this node has it. The
-    /// identity of a stream would not do: two clusters that were restored from the same backup share it.
+    /// Finds the folders of this cluster. One is ours if it was written while this process or the one before it ran, and has a stream in
+    /// about the same term as this node has it. The terms may differ, because a leader can die before anybody has read its first file. The
+    /// identity of a stream would not do: two clusters that were restored from the same backup share it. It blocks.
     /// </summary>
     public void FindClusterFolders(string own, IReadOnlyCollection<StreamBackups> streams)
     {
+        long since = Math.Min(started, _nodes.GetValueOrDefault(own)?.Last?.Started ?? started);
         _ours.Add(own);
         _ours.UnionWith([.. _nodes.Values.Where(IsNewPeer).Select(node => node.Name)]);
         _ours.UnionWith([.. _ours.SelectMany(name => _nodes.GetValueOrDefault(name)?.Last?.Peers ?? [])]);
         Cluster = [.. _nodes.Values.Where(node => _ours.Contains(node.Name))];
-        Foreign = [.. _nodes.Keys.Except(_ours)];
+        ForeignRows = [.. _nodes.Values.Except(Cluster)];
+        ForeignWithData = [.. ForeignRows.Where(node => node.MayHoldData()).Select(node => node.Name)];
 
-        bool IsNewPeer(NodeRows node) => !_ours.Contains(node.Name) && node.Last?.Time >= started
-            && streams.Any(stream => stream.Term > 0 && node.Rows.GetValueOrDefault(stream.Key)?.Term == stream.Term);
+        bool IsNewPeer(NodeRows node) => !_ours.Contains(node.Name) && node.Last?.Time > since
+            && streams.Any(stream => node.Rows.GetValueOrDefault(stream.Key) is { } row && IsNear(row, stream.Term));
+
+        static bool IsNear(StreamRow row, long term)
+        {
+            // The last row of a node that has stopped has only the term of its last entry.
+            long theirs = Math.Max(row.Term, row.DurableTerm);
+            return term > 0 && theirs > 0 && Math.Abs(term - theirs) <= MaxTermsApart;
+        }
     }
 
     /// <summary>Forgets which folders belong to this cluster, when the node has started from an old disk and begins a new folder.</summary>

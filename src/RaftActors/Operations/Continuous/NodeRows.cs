@@ -16,6 +16,9 @@ internal sealed class NodeRows(string folder, NodeId node)
     /// <summary>The number of the next log file to read in <see cref="_series"/>.</summary>
     private int _nextFile;
 
+    /// <summary>True once a log file had more than placeholders, or could not be read.</summary>
+    private bool _mayHaveEntries;
+
     /// <summary>The name of the node's folder within the backup folder.</summary>
     public string Name { get; } = Path.GetFileName(folder);
 
@@ -49,8 +52,15 @@ internal sealed class NodeRows(string folder, NodeId node)
         {
             // What cannot be read does not count, so this node saves those entries itself.
             Rows.Clear();
+            _mayHaveEntries = true;
         }
     }
+
+    /// <summary>False if the node has saved nothing here, as when it lost its disk just after its first file. It blocks.</summary>
+    public bool MayHoldData() => _mayHaveEntries
+        || FolderLayout.SeriesIn(folder).Any(series => series.Name != _series)
+        || FolderLayout.WholesIn(folder).Any()
+        || FolderLayout.PartialsIn(folder).Any();
 
     /// <summary>When the oldest series that the folder still has began, in Unix milliseconds; null if it has none. It blocks.</summary>
     public long? ReadBeginning() => FolderLayout.SeriesIn(folder) is [var oldest, ..] ? oldest.Time : null;
@@ -88,6 +98,7 @@ internal sealed class NodeRows(string folder, NodeId node)
 
             Array.ForEach(header.Stopped ?? [], key => Rows.Remove(key));
             Array.ForEach(header.Streams, row => Rows[row.Key] = row.WithoutEntries());
+            _mayHaveEntries |= !Array.TrueForAll(header.Streams, row => row.IsPlaceholder);
             _series = series;
             _nextFile = header.Number + 1;
             Last = header;

@@ -284,9 +284,14 @@ internal sealed class StreamBackups(
     /// Has the node's log files list a stream that started with a log, until it has a range of saved entries. That may take long, as when
     /// it has no leader, and a restore must report the gap. A tenant needs no such row, because its catalog lists it.
     /// </summary>
-    public void ListIfUnsaved()
+    /// <param name="isFirstFile">
+    /// True for the first file of this process, which lists the streams that were founded since its start too. A node that dies before its
+    /// next file recognizes its folder by their rows.
+    /// </param>
+    public void ListIfUnsaved(bool isFirstFile)
     {
-        bool hasOlderState = _tail.Recovered > LogIndex.Zero && Key != default && !IsLogOnly;
+        bool hasEntries = _tail.Recovered > LogIndex.Zero || (isFirstFile && _position.Last > LogIndex.Zero);
+        bool hasOlderState = hasEntries && Key != default && !IsLogOnly;
         if (hasOlderState && _chain is null && catalog is null)
         {
             dormant.AddIfUnlisted(NewRow(Chain.None));

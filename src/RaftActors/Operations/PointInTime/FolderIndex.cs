@@ -198,6 +198,10 @@ internal sealed class FolderIndex
         bool IsLaterPart(History history) => moment < history.FirstTime && spanning.Any(history.Continues);
     }
 
+    /// <summary>Drops the histories of nodes that a forced recovery has excluded, if the survivors' retention covers the moment.</summary>
+    private static History[] WithoutExcludedNodes(History[] histories, long moment) =>
+        Array.FindAll(histories, old => !histories.Any(next => moment >= next.RetainedSince && next.HasLeftBehind(old)));
+
     /// <summary>
     /// The histories (each the backups of one cluster) that a target may mean. A target that names one means that one, and a target with an
     /// index may mean any. For the newest state, they are the latest one and all that it has not replaced or outlived. For a moment,
@@ -218,6 +222,7 @@ internal sealed class FolderIndex
 
         long? moment = target.Until;
         History[] begun = [.. Histories.Where(history => moment is null || history.Started <= moment).DefaultIfEmpty(Histories[0])];
+        begun = WithoutExcludedNodes(begun, moment ?? long.MaxValue);
         if (moment is not null)
         {
             begun = WithoutOtherPartOfCluster(begun, moment.Value);

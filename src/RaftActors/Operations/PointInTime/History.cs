@@ -7,7 +7,7 @@ namespace RaftActors.Internal.Operations.PointInTime;
 internal sealed class History
 {
     /// <summary>
-    /// Within this many milliseconds after a cluster's first log file, its files list all streams that it was already running. A stream
+    /// Within this many milliseconds after a node's first log file, its files list all streams that it was already running. A stream
     /// that appears so early is therefore taken to be older than the backups, and not newly created.
     /// </summary>
     private const long InitialListingTime = 10_000;
@@ -100,17 +100,14 @@ internal sealed class History
     /// given such a stream a later generation there than here. A cluster that was restored from a backup, or founded again, has new
     /// identities.
     /// </summary>
-    public bool Continues(History other)
-    {
-        bool[] isCurrent =
-        [
-            .. from own in Streams.Select(static stream => stream[^1].Row.Key)
-            join theirs in other.Streams.Select(static stream => stream[^1].Row.Key)
-                on (own.Id, own.Identity) equals (theirs.Id, theirs.Identity)
-            select own.Generation >= theirs.Generation,
-        ];
-        return isCurrent.Length > 0 && !isCurrent.Contains(false);
-    }
+    public bool Continues(History other) => CompareGenerations(other).Min() >= 0;
+
+    /// <summary>
+    /// True if the other history is of nodes that a forced recovery of this cluster has excluded, and they have had no leader within the
+    /// retention. They may still write files, but have only writes that the operator gave up with the recovery.
+    /// </summary>
+    public bool HasLeftBehind(History other) =>
+        Continues(other) && CompareGenerations(other).Max() > 0 && other.Nodes.Max(static node => node.LastActive) < RetainedSince;
 
     /// <summary>
     /// Leaves these damaged or missing files out, and computes again what the other files can restore. Returns false, and does nothing, if
@@ -196,6 +193,13 @@ internal sealed class History
         return stream.Where(timeline => !timeline.IsPlaceholder || timeline.Begin < backedUpSince);
     }
 
+    /// <summary>For each stream that both histories have with the same identity: above 0 if its generation is later here.</summary>
+    private IEnumerable<int?> CompareGenerations(History other) =>
+        from own in Streams.Select(static stream => stream[^1].Row.Key)
+        join theirs in other.Streams.Select(static stream => stream[^1].Row.Key)
+            on (own.Id, own.Identity) equals (theirs.Id, theirs.Identity)
+        select (int?)own.Generation.CompareTo(theirs.Generation);
+
     /// <summary>When a tenant was deleted from its catalog; <see cref="long.MaxValue"/> if no deletion is known.</summary>
     private long DeletionOf(Timeline timeline) => Deletions.GetValueOrDefault(timeline.Id, long.MaxValue);
 
@@ -222,8 +226,10 @@ internal sealed class History
         IEnumerable<Timeline> tenants = timeline.Row.IsCatalog ? Timelines.Where(t => t.Row.Catalog?.Name == timeline.Row.Name) : [];
         long begin = tenants.Append(timeline).Min(static t => t.Begin);
 
-        // A stream that the backups have found when they began is older than they can tell.
-        return begin <= FirstTime + InitialListingTime ? 0 : begin;
+        // A stream that the backups have found when they began is older than they can tell. They may begin node by node, and the first
+        // nodes need not run every stream.
+        long found = timeline.HasFirstEntry ? FirstTime : timeline.FirstNodeSince;
+        return begin <= found + InitialListingTime ? 0 : begin;
     }
 
     /// <summary>

@@ -75,6 +75,9 @@ internal sealed class NodeFiles(string folder)
     /// <summary>The latest time of any of the node's log files.</summary>
     public long LastTime { get; private set; }
 
+    /// <summary>The latest time at which a log file has entries, or reports a stream that has a leader; 0 if none does.</summary>
+    public long LastActive { get; private set; }
+
     /// <summary>The shortest retention that any of the node's log files reports, in milliseconds.</summary>
     public long Retention { get; private set; } = long.MaxValue;
 
@@ -207,6 +210,11 @@ internal sealed class NodeFiles(string folder)
         Retention = Math.Min(Retention, header.Retention);
         Started = Math.Min(Started, header.Started);
         LastTime = Math.Max(LastTime, header.Time);
+        if (Array.Exists(header.Streams, static row => row.Term > 0 || row.Runs is not null))
+        {
+            LastActive = Math.Max(LastActive, header.Time);
+        }
+
         if (FirstTime == long.MaxValue)
         {
             FirstTime = header.Time;

@@ -36,6 +36,7 @@ internal sealed class Timeline
         Row = latest.Row!;
         IsPlaceholder = !latest.IsBackedUp;
         LastListed = latest.LastListed;
+        FirstNodeSince = files.MinBy(static f => f.FirstListed)!.Node.FirstTime;
         _sqliteVersions = [.. files.SelectMany(static f => f.SqliteVersions)];
 
         // The files of a deleted stream expire after the retention, also if that is shorter.
@@ -78,6 +79,9 @@ internal sealed class Timeline
 
     /// <summary>The earliest time at which the folder knows the stream: the commit of its first saved entry, or its first row.</summary>
     public long Begin { get; }
+
+    /// <summary>The time of the first log file of the node that has listed the stream first.</summary>
+    public long FirstNodeSince { get; }
 
     /// <summary>The last time at which a node's log files listed the stream.</summary>
     public long LastListed { get; }

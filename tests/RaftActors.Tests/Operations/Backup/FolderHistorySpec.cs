@@ -60,6 +60,19 @@ public sealed class FolderHistorySpec : IDisposable
     }
 
     [Theory]
+    [InlineData(750)]
+    [InlineData(900)]
+    public async Task The_survivor_must_be_chosen_although_the_excluded_nodes_write_files_without_a_leader(int lostAt)
+    {
+        FolderIndex index = await ReadSurvivorAsync(identity: 1, lostAt, hasLeader: false);
+
+        Assert.Equal(Survivor, index.Choose(new()).Name);
+        Assert.Equal(Survivor, index.Choose(new() { Until = 720_000 }).Name);
+        Assert.Equal(Survivor, index.Choose(new() { Until = 950_000, MayBeAfterEnd = true }).Name);
+        Assert.Equal(Lost, index.Choose(new() { Until = 15_000 }).Name);
+    }
+
+    [Theory]
     [InlineData(15, false, Lost)]
     [InlineData(780, false, Survivor)]
     [InlineData(780, true, Survivor)]
@@ -134,9 +147,9 @@ public sealed class FolderHistorySpec : IDisposable
 
     private static string[] NamesAt(History history, int second) => [.. history.At(second * 1000L).Select(stream => stream.Label)];
 
-    private Task<FolderIndex> ReadSurvivorAsync(uint identity, int lostAt)
+    private Task<FolderIndex> ReadSurvivorAsync(uint identity, int lostAt, bool hasLeader = true)
     {
-        Write(Lost, (10, [Early]), (lostAt, []));
+        Write(Lost, (10, [Early]), (lostAt, hasLeader ? [Early with { Term = 2 }] : []));
         Write(Survivor, (700, [Early with { Key = new(1, identity, 1), Term = 1L << 40 }]), (800, []));
         return ReadIndexAsync();
     }
