@@ -175,22 +175,26 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
     /// <summary>
     /// Returns the transfer with a later end if its target may still be writing its vote. Entries that the leader accepted meanwhile would
     /// make the target lose, after it has deposed the leader. A slow target is as silent as a dead one, so shortly before the end the
-    /// leader stores its term once more, to learn how fast the disks are now. It does not if its own disk is known to lag behind theirs.
+    /// leader stores its term once more, to learn how fast the disks are now. It does not if its own disk is known to lag behind theirs,
+    /// or if it steps down at the end anyway.
     /// </summary>
     private PendingTransfer AllowForDisks(Leadership leadership, PendingTransfer transfer)
     {
         DiskAllowance allowance = state.DiskAllowance;
-        if (!transfer.IsAsked || leadership.Writes.IsOverdue || transfer.EndsAt - state.Now > 2 * allowance.SlowFrom)
+        bool endsSoon = transfer.EndsAt - state.Now <= 2 * allowance.SlowFrom;
+        if (!transfer.IsAsked || leadership.Writes.IsOverdue || transfer.Leaves || !endsSoon)
         {
             return transfer;
         }
 
-        if (!transfer.TimesDisk)
+        // Slow disks may have used up the transfer's time before the target could be asked.
+        bool isTargetSlow = leadership.Find(transfer.Target) is { } target && succession.IsTooSlowToElect(target);
+        if (!transfer.TimesDisk && (state.Now < transfer.EndsAt || isTargetSlow))
         {
             state.Persist(state.TermState);
             allowance.Begin();
         }
-        else if (!allowance.IsRunning)
+        else if (!transfer.TimesDisk || !allowance.IsRunning)
         {
             return transfer;
         }

@@ -51,6 +51,7 @@ public sealed class LeadershipTransferSpec
         for (int i = 0; i < 25; i++)
         {
             leader.Elapse(RaftTimer.Heartbeat);
+            leader.Confirm();
             leader.Acknowledge(3, 1);
             if (leader.Core.TransferTarget.IsNone)
             {
