@@ -2,9 +2,7 @@ using Akka.Hosting;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
 using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Hosting;
@@ -88,10 +86,9 @@ public static class RaftDatabaseExtensions
     private static void AddKeyStore(IServiceCollection services)
     {
         // Also if the application has its own key store or none, so that changing this later does not add a stream to the cluster.
-        AddOwnDatabase(services, OwnDatabases.Keys);
-        services.TryAddSingleton<ReplicatedKeyStore>();
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IPostConfigureOptions<KeyManagementOptions>, DataProtectionDefaults>());
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IPostConfigureOptions<DataProtectionOptions>, DataProtectionDefaults>());
+        AkkaAdditions.AddStream(services, OwnDatabases.Keys, static (akka, provider) =>
+            akka.WithRaftStream<RaftDatabase>(OwnDatabases.Keys, stream => stream.Observer = new EarlyMove(provider)));
+        DataProtectionDefaults.AddTo(services);
     }
 
     private static void AddOwnDatabase(IServiceCollection services, string name) =>

@@ -32,7 +32,7 @@ internal static class FeatureRegistry
         new(Node: [m => new FinalizerLink(m)], Decode: DeploymentBody.Decode),
         new(Node: [m => new OwnMigration(m), m => new MigrationRound(m)], Decode: MigrationMessages.Decode),
         new(Node: [m => new VersionRaising(m), m => new LeaderRelease(m)], Decode: VersionMessages.Decode),
-        new(Node: [m => new TimerFiring(m)], Tables: [() => new TimerTable()]),
+        new(Node: [m => new TimerRetries(m), m => new TimerFiring(m)], Tables: [() => new TimerTable()], Decode: RetryMessages.Decode),
         new(Node: [_ => new KeyLimit()], Tables: [() => new IdempotencyTable()]),
         new(Node: [m => new HoldChecks(m)], Tables: [() => new ReaderTable()], Decode: HoldMessages.Decode),
         new(Node: [m => new FailedCommand(m), m => new FailureJudge(m), m => new RepeatedFailures(m)], Decode: FailureMessages.Decode),

@@ -335,7 +335,16 @@ internal sealed class DatabaseClient
         ThrowIfExceedsEntry(command);
 
         LocalProposal proposal = new(command, ProposeOptions.Default) { Deadline = _stream.Clock.Now + limit };
-        Link.Gate.Submit(proposal);
+        if (request is WriteRequest)
+        {
+            JobRun.Submit(proposal, Link);
+        }
+        else
+        {
+            // The write lock belongs to the node, so it is renewed and released even for a job that may no longer write.
+            Link.Gate.Submit(proposal);
+        }
+
         return proposal.Task;
     }
 

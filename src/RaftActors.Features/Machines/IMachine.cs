@@ -12,6 +12,9 @@ internal interface IMachine
     /// <inheritdoc cref="HashReport.Code"/>
     ulong Code { get; }
 
+    /// <summary>Identifies the handlers and their version on every platform. It may miss a change, and the first call is slow.</summary>
+    ulong Source { get; }
+
     /// <summary>Nothing is applied any more.</summary>
     bool HasFailed { get; }
 

@@ -37,6 +37,11 @@ internal sealed class TimerFiring : Feature
     /// <summary>The last entry that this member has appended for a timer, in any term.</summary>
     public LogIndex FiredUpTo { get; private set; }
 
+    /// <summary>When the next timer is to fire, in UTC ticks. Failed timers that are released count as overdue.</summary>
+    private long? NextDue => Retries.DueBefore is null ? _table.NextDue : 0;
+
+    private TimerRetries Retries => field ??= _member.Get<TimerRetries>();
+
     private bool MayFire => _member.Leads && _member.Failure is null && _member.Options.FiresTimers;
 
     private bool MayAppend => !_member.Conditions.IsReadOnly && !_member.Get<MigrationRound>().HoldsCommands;
@@ -58,7 +63,8 @@ internal sealed class TimerFiring : Feature
             case TimersChanged changed:
                 _table = changed;
                 break;
-            case EntriesApplied when _table.NextDue != _plannedFor || _appended is not null:
+            case RetriesDue:
+            case EntriesApplied when NextDue != _plannedFor || _appended is not null:
             case ReplicaEnvelope { Message: DateReport }:
                 Plan();
                 break;
@@ -95,7 +101,7 @@ internal sealed class TimerFiring : Feature
             return;
         }
 
-        (_plannedFor, _appended) = (_table.NextDue, null);
+        (_plannedFor, _appended) = (NextDue, null);
         if (_plannedFor is not { } due)
         {
             _wait.Cancel();
@@ -107,7 +113,7 @@ internal sealed class TimerFiring : Feature
         else if (MayAppend && _time.Prepare())
         {
             _isFiring = true;
-            _member.AskMachine(new CollectTimers(_time.Now()));
+            _member.AskMachine(new CollectTimers(_time.Now()) { RetriesBefore = Retries.DueBefore });
         }
         else
         {

@@ -1,6 +1,7 @@
 using RaftActors.Features.Machines;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Skips;
+using RaftActors.Features.Timers;
 
 namespace RaftActors.Features.Versions;
 
@@ -20,7 +21,8 @@ internal sealed class RulesInForce(AppliedState state)
             return true;
         }
 
-        if (added.Skipped.Except(Value.Skipped).ToArray() is [var missed, ..] && (added.Failure is null || HasTakenEffect(missed)))
+        if (added.Skipped.Except(Value.Skipped).ToArray() is [var missed, ..]
+            && (added.Failure is null || HasTakenEffect(missed) || MayLackTimer(added)))
         {
             state.Machine.Stop(
                 added.Failure is null ? StopCause.Diverged : StopCause.SkippedCommandKept,
@@ -68,6 +70,10 @@ internal sealed class RulesInForce(AppliedState state)
     private bool HasTakenEffect(LogIndex entry) =>
         state.Tables?.Get<ReaderTable>().Ineffective is not { } ineffective
         || (entry > ineffective.KnownAfter && !ineffective.Contains(entry));
+
+    // A member that rejects a timer's command too late for the decision has removed the timer, which the others keep.
+    private bool MayLackTimer(LogRules decision) =>
+        SkippedEntry.Of(decision).KeepsTimerUnder(Value) && state.Tables?.Get<TimerTable>().LastRejected >= decision.Skipped[0];
 
     private void RequireSupport(LogRules rules)
     {

@@ -89,7 +89,8 @@ internal sealed class ReaderMeasure
     {
         if (Volatile.Read(ref _position) is >= 0 and long position)
         {
-            long lag = Math.Max(0, _stream.Link.Status.AppliedIndex.Value - position);
+            EntryCounter entries = _stream.Link.Status.Last?.Entries ?? EntryCounter.WithoutLog;
+            long lag = entries.Count(new LogIndex(position), _stream.Link.Status.AppliedIndex);
             yield return Reading.Of(lag, isProblem: lag > 0, _name);
         }
     }

@@ -249,7 +249,7 @@ internal sealed class FaultRun<TCommand, TResult>(
         foreach ((LogEntry entry, LogRules? rules) in Record.Log)
         {
             onProgress();
-            single.Raise(rules?.Version ?? 0, entry.Id);
+            single.Raise(rules?.Version ?? 0, entry.Id, rules?.Seed ?? 0);
             if (entry.Kind == EntryKind.Normal && Apply(single, entry) is { } thrown)
             {
                 Record.EndStoryAt(entry.Id.Index);

@@ -25,7 +25,7 @@ internal sealed class SingleInstance<TCommand, TResult>(CheckSubject<TCommand, T
 
     private Replica<TCommand, TResult> Replica => _replica ??= Start();
 
-    public void Raise(int version, EntryId entry)
+    public void Raise(int version, EntryId entry, UInt128 seed)
     {
         if (version > _version)
         {
@@ -34,7 +34,7 @@ internal sealed class SingleInstance<TCommand, TResult>(CheckSubject<TCommand, T
                 // A new stream of an IMovedFrom begins in memory, and imports that state.
                 IMovable? move = new TypedStateMachine<TCommand, TResult>(Replica.Machine, subject.Objects, subject.Create).Movable;
                 move?.UseMemory();
-                Replica.Raise(_version, version, move is null ? null : move.Import, entry);
+                Replica.Raise(_version, version, move is null ? null : move.Import, entry, seed);
                 _version = version;
             });
         }
@@ -136,8 +136,8 @@ internal sealed class SingleInstance<TCommand, TResult>(CheckSubject<TCommand, T
         ApplyContext context = new(_tables.Get<TimerTable>(), codec, Handlers.IsTimed(Replica.Machine.GetType()), Replica.Disk?.Store);
         long? time = envelope.Time is null ? null : _tables.Time;
         Replica.Disk?.EnsureBatch();
-        byte[] reply =
-            context.Apply(Replica.Machine, CommandVersion.Unwrap(envelope.Command), entry.Id, _version, true, time, envelope.Flags);
+        byte[] reply = context.Apply(
+            Replica.Machine, CommandVersion.Unwrap(envelope.Command), entry.Id, _version, true, time, envelope.Flags, envelope.Seed);
         Replica.Disk?.Commit();
         EnvelopeRules.Remember(_tables, envelope, reply);
         (_reply, _events) = (new(reply), context.Events?.Events ?? []);

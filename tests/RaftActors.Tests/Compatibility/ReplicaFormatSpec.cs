@@ -2,6 +2,7 @@ using RaftActors.Features.Answers;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
+using RaftActors.Features.Jobs;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
@@ -72,6 +73,11 @@ public sealed class ReplicaFormatSpec
         (new StateRefused("a"), "0A00" + "61"),
         (new StateBlockWanted(Seven, 1), "0B02" + N7 + N1),
         (new StateBlock(Seven, 1, 2, 3, "a"u8.ToArray()), "0C04" + N7 + N1 + N2 + N3 + "61"),
+        (new JobReport(7, 3, NeedsTerm: true, [new JobState("a", 2, JobPhase.Finishing, new Term(3))]),
+            "0D04" + "FFFFFFFFFFFFFFFF" + N7 + N3 + N1 + "01000000" + "0161" + N2 + "04" + N3),
+        (new JobOrders(7, 3, [new JobGrant("a", 2, Seven, IsRecalled: true)], [(new NodeId(2), "a")]),
+            "0D03" + "FEFFFFFFFFFFFFFF" + N7 + N3 + "01000000" + "0161" + N2 + N7 + "01" + "01000000" + "02000000" + "0161"),
+        (new JobsUnsupported(), "0E01" + "FFFFFFFFFFFFFFFF"),
         (new DatePoll(3), "0D01" + N3),
         (new DateReport(3, 7), "0E02" + N3 + N7),
         (new HoldPoll(3, new LogIndex(7)), "2002" + N3 + N7),

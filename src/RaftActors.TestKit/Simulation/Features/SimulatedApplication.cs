@@ -65,6 +65,8 @@ internal sealed class SimulatedApplication : IMachine
 
     public ulong Code => 0;
 
+    public ulong Source => 0;
+
     public LogIndex AppliedIndex { get; private set; }
 
     public bool IsPaused => _paused is not null;

@@ -264,7 +264,7 @@ public enum StreamHealth
     /// </summary>
     Diverged = 13,
 
-    /// <summary>The members' states differ and no majority agrees, so it is unknown which is right. The member keeps serving.</summary>
+    /// <summary>The members' states differ and no majority agrees, so it is unknown which is right. Reads go on; writes stop.</summary>
     Disputed = 14,
 
     /// <summary>The typed state does not read back as it was saved. The member serves, but takes no snapshots, so its log grows.</summary>

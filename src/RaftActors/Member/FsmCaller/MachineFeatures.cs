@@ -61,6 +61,9 @@ internal sealed class MachineFeatures(
     /// <summary>A hash that identifies the application's code, which is reported along with state hashes.</summary>
     ulong IMachine.Code => HashReports.CodeOf(machine.Instance, State);
 
+    /// <summary>A hash that identifies the application's handlers, also among members on different platforms.</summary>
+    ulong IMachine.Source => HashReports.SourceOf(machine.Instance, State);
+
     LogIndex IMachine.AppliedIndex => machine.Applied;
 
     /// <summary>

@@ -282,7 +282,8 @@ internal sealed class NodeStart(
     {
         if (!_supportsSnapshots || !HasOtherVoter(core))
         {
-            node.Fail(SnapshotSearch.Unusable(_journal.Compaction!, why).Reason, null);
+            NoUsableSnapshot none = SnapshotSearch.Unusable(_journal.Compaction!, why);
+            node.Fail(none.Reason, none.Cause);
             return false;
         }
 

@@ -509,7 +509,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         {
             bool isWanted = entry.HasWaiter || envelope.Kind == EnvelopeKind.Idempotent;
             long? time = envelope.Time is null ? null : Tables.Time;
-            reply = Context.Apply(Machine, CommandVersion.Unwrap(envelope.Command), id, version, isWanted, time, envelope.Flags);
+            reply = Context.Apply(
+                Machine, CommandVersion.Unwrap(envelope.Command), id, version, isWanted, time, envelope.Flags, envelope.Seed);
         }
 
         EnvelopeRules.Remember(Tables, envelope, reply);

@@ -157,6 +157,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
             Migrations = node.Link.Status.Migrations,
             Running = ports.StateMachine.Calls,
             Answers = ports.StateMachine.Answers,
+            NewSeed = environment.Randomness.NextSecret,
         };
         _core = new FeatureCore(member);
         ports.Applying.Migration = _core.Get<OwnMigration>();

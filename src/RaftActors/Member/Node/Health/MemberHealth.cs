@@ -39,6 +39,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private LogIndex _leaderHad;
     private LogIndex _receiving;
 
+    // When this member, having been up to date, last began to receive the leader's state; null if it never has.
+    private TimeSpan? _receivingSince;
+
     // Set while there is no leader, or this member leads but has not committed its first entry.
     private TimeSpan? _changingSince;
     private bool _leaderMet;
@@ -74,6 +77,12 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private bool IsFarBehind =>
         node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - node.Core.AppliedIndex > node.Link.Settings.CatchUpMargin);
+
+    /// <summary>
+    /// True while the leader's state is arriving, and no caller can have timed out for that yet. A short lag is enough to need a snapshot
+    /// if the leader's reserve is small, and that can happen to all followers at once.
+    /// </summary>
+    private bool IsBrieflyReceiving => _receiving > node.Core.CommitIndex && node.Now - _receivingSince < node.Link.Settings.ClientTimeout;
 
     /// <summary>A new stream gets its leader on all nodes at once, and must not take them all out until then.</summary>
     private bool HasStarted => _hasCaughtUp && !IsFarBehind && (node.Core.Role != Role.Leader || node.Core.IsReady)
@@ -143,7 +152,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
             if (snapshot > node.Core.CommitIndex)
             {
                 // A large state takes minutes to receive and load, and no read is answered meanwhile.
-                (_receiving, _hasCaughtUp) = (snapshot, false);
+                _receivingSince = _hasCaughtUp ? node.Now : _receivingSince;
+                _receiving = snapshot;
+                _hasCaughtUp = false;
             }
         }
     }
@@ -270,8 +281,12 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         ? (StreamHealth.CatchingUp, "this member lost its data and is being healed: it waits for the leader to give its vote back")
         : null;
 
-    private Finding? CatchingUp() =>
-        (IsFarBehind || !_hasCaughtUp ? WhyBehind() : applying.WhyUnchecked) is { } why ? (StreamHealth.CatchingUp, why) : null;
+    private Finding? CatchingUp()
+    {
+        bool isBehind = IsFarBehind || (!_hasCaughtUp && !IsBrieflyReceiving);
+        string? why = isBehind ? WhyBehind() : applying.WhyUnchecked;
+        return why is null ? null : (StreamHealth.CatchingUp, why);
+    }
 
     private Finding? Uncompared() => applying.WhyUncompared is { } why ? (StreamHealth.Degraded, why) : null;
 
@@ -317,7 +332,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         _receiving > node.Core.AppliedIndex ? $"this member is receiving or loading the leader's state at index {_receiving}"
         : _leaderHad > node.Core.AppliedIndex
             ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
-        : $"this member has applied {node.Core.AppliedIndex} of the {node.Core.LastEntry.Index} entries in its log since it started";
+        : $"this member has applied {node.Core.AppliedIndex} since it started, and its log ends at index {node.Core.LastEntry.Index}";
 
     private string WithBackups(string reason) => node.Core.LastEntry.Index < node.Core.Options.KnownCommitted
         ? $"{reason}; this member {MemberFaults.BehindBackups}, up to index {node.Core.Options.KnownCommitted}"

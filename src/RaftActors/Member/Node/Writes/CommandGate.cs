@@ -54,7 +54,12 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     /// <returns>False if they must all stay queued, in order, until the stream's rules are known or a migration has ended.</returns>
     public bool Admit(OpenProposals open)
     {
-        IsHolding = false;
+        IsHolding = JobFence.Holds(node, open);
+        if (IsHolding)
+        {
+            return false;
+        }
+
         if (!machine.Traits.NeedsRules || open.Arrived == 0 || node.Core.Leader.IsNone)
         {
             return true;
