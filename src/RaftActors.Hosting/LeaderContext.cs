@@ -23,7 +23,7 @@ public sealed class LeaderContext
     public string Name { get; }
 
     /// <summary>
-    /// The fencing token: the term in which the run has begun. A run that replaces it before it has ended has a higher one. It may not know
+    /// The fencing token: the term in which the run has begun. Every later run on another node has a higher one. A run may not know
     /// yet that it was replaced, so an outside resource must refuse a term below the highest that it has seen.
     /// </summary>
     public Term Term { get; }

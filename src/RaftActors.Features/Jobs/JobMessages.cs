@@ -40,7 +40,7 @@ internal sealed record JobGrant(string Name, long Ticket, LogIndex After, bool I
 /// <summary>To the leader: all jobs of the sender. It is repeated until orders name its revision.</summary>
 /// <param name="Incarnation">See <see cref="IJobHost.Incarnation"/>.</param>
 /// <param name="Revision">Rises with each change, from 1.</param>
-/// <param name="NeedsTerm">A run has ended without the certainty that it does nothing more in this term.</param>
+/// <param name="NeedsTerm">A run has ended with a write that may still be applied in this term.</param>
 /// <param name="Jobs">The jobs.</param>
 internal sealed record JobReport(long Incarnation, long Revision, bool NeedsTerm, JobState[] Jobs) : ReplicaMessage
 {

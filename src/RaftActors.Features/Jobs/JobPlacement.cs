@@ -5,7 +5,8 @@ namespace RaftActors.Features.Jobs;
 /// <summary>On the leader: grants each job to one of the members that have it, and to itself if it can.</summary>
 /// <remarks>
 /// Nothing of this is in the log. A grant lasts for one term, and the leader never takes it back: its holder gives it up when the run has
-/// ended. If the holder cannot say so, the leader ends its own term, and with it the holder's writes. A stream without jobs sends nothing.
+/// ended. A job starts at most once in a term, so that the term is a fencing token. To start it again, or to replace a holder that does not
+/// answer, the leader ends its own term, and with it the holder's writes. A stream without jobs sends nothing.
 /// </remarks>
 internal sealed class JobPlacement : Feature
 {
@@ -29,6 +30,9 @@ internal sealed class JobPlacement : Feature
 
     /// <summary>The jobs that were granted in this term. No run of an earlier term may write after that.</summary>
     private readonly HashSet<string> _granted = new(StringComparer.Ordinal);
+
+    /// <summary>The member that was told to start each job in this term. Extending an earlier run does not count.</summary>
+    private readonly Dictionary<string, NodeId> _startedOn = new(StringComparer.Ordinal);
 
     /// <summary>The term that all other fields belong to; zero while this member does not lead.</summary>
     private Term _term;
@@ -111,6 +115,7 @@ internal sealed class JobPlacement : Feature
         _outdated.Clear();
         _holders.Clear();
         _granted.Clear();
+        _startedOn.Clear();
         _timer.Cancel();
         Host.Publish([], null);
         Review(repeatsOrders: true);
@@ -234,14 +239,14 @@ internal sealed class JobPlacement : Feature
         NodeId candidate = ChooseCandidate(job, members);
         if (holder is null)
         {
-            return candidate.IsNone || !MayStart(job, members) ? NodeId.None : Grant(job, candidate);
+            return candidate.IsNone || !MayStart(job, members) ? NodeId.None : Start(job, candidate);
         }
 
         if (IsLost(holder))
         {
             if (!candidate.IsNone)
             {
-                Resign(job, holder.Member);
+                Resign(job, holder.Member, hasEnded: false);
             }
 
             return NodeId.None;
@@ -281,16 +286,33 @@ internal sealed class JobPlacement : Feature
         return !(awaitsOwnStart || awaitsReport) || _member.Now - _leadsSince >= StartTimeout;
     }
 
+    private NodeId Start(string job, NodeId on)
+    {
+        if (!_startedOn.TryGetValue(job, out NodeId earlier))
+        {
+            return Grant(job, on);
+        }
+
+        // Another leader would interrupt the removal that the job has made way for.
+        if (!_leaving.Members.Any(IsLeaving))
+        {
+            Resign(job, earlier, hasEnded: true);
+        }
+
+        return NodeId.None;
+    }
+
     private NodeId Grant(string job, NodeId to)
     {
         JobGrant grant = new(job, StateOf(to, job)!.Ticket, _member.Raft.CommitIndex, IsRecalled: false);
         _holders[job] = new Holder(to, _reports[to].Incarnation, grant);
         _granted.Add(job);
+        _startedOn[job] = to;
         return to;
     }
 
-    /// <summary>Ends this term, which is the only way to stop the writes of a holder that does not answer.</summary>
-    private void Resign(string job, NodeId holder)
+    /// <summary>Ends this term. That stops the writes of the holder, and gives its successor a higher fencing token.</summary>
+    private void Resign(string job, NodeId holder, bool hasEnded)
     {
         if (_member.Now < _nextResignation || !_member.Raft.TransferTarget.IsNone)
         {
@@ -298,7 +320,15 @@ internal sealed class JobPlacement : Feature
         }
 
         _nextResignation = _member.Now + _member.Options.LongestSilence;
-        JobLogLines.Resigns(_member, job, holder);
+        if (hasEnded)
+        {
+            JobLogLines.Moves(_member, job, holder);
+        }
+        else
+        {
+            JobLogLines.Resigns(_member, job, holder);
+        }
+
         if (_member.Raft.HasSuccessor)
         {
             _member.Emit(new FeatureEffect.StepRaft(new RaftInput.TransferLeadership(0, NodeId.None, _member.Options.ElectionTimeoutMax)));
@@ -339,7 +369,8 @@ internal sealed class JobPlacement : Feature
     private JobState? StateOf(NodeId id, string job) => _reports.GetValueOrDefault(id)?.Find(job);
 
     private bool IsLeaving(NodeId id) =>
-        _leaving.Members.Contains(id) && (_member.Now < _leaving.Until || _member.Raft.IsChangingMembership);
+        _leaving.Members.Contains(id) && _member.Raft.Membership.Find(id) is not null
+        && (_member.Now < _leaving.Until || _member.Raft.IsChangingMembership);
 
     private bool IsSilent(NodeId id) => HasBeenSilent(id, _member.Options.LongestSilence);
 

@@ -21,7 +21,7 @@ internal sealed class OwnJobs : Feature
     /// <summary>The term whose leader has the latest report; zero if none has.</summary>
     private Term _reportedIn;
 
-    /// <summary>The latest term in which a run has ended that may still write, or that shares its fencing token with a successor.</summary>
+    /// <summary>The latest term in which a run has ended with a write that may still be applied.</summary>
     private Term _spoiledIn;
 
     /// <summary>When the term or the leader last changed.</summary>
@@ -225,13 +225,12 @@ internal sealed class OwnJobs : Feature
 
         // The run may have left tasks behind. Whether those may still write is known only when a leader has decided about it.
         bool isDecided = run.WritesIn == Term.Zero || (run.WritesIn == Term && HasLeader);
-        bool hasReturned = run.HasReturned;
-        if (!(isOverdue || (hasReturned && isDecided)) || !run.TryEnd())
+        if (!(isOverdue || (run.HasReturned && isDecided)) || !run.TryEnd())
         {
             return false;
         }
 
-        if (run.InDoubtIn == Term || (!hasReturned && slot.StartedIn == Term))
+        if (run.InDoubtIn == Term)
         {
             _spoiledIn = Term;
         }

@@ -168,7 +168,15 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
         if (!stream.TryVacate([.. seen.Holders.Except(seen.Nodes).Select(id => new NodeId(id))]))
         {
-            // The services and readers of a replica that leaves have to finish while they can still write.
+            // The services and readers of a replica that leaves have to finish while they can still write. A leader that
+            // leaves hands over first, so that they continue on its successor while the new replica is filled.
+            NodeId successor = (await stream.ProbeAsync(stopping).ConfigureAwait(false)).Membership.Voters
+                .FirstOrDefault(id => seen.Nodes.Contains(id.Value));
+            if (!seen.Nodes.Contains(catalog.Self) && !successor.IsNone)
+            {
+                await stream.TransferLeadershipAsync(successor, null, stopping).ConfigureAwait(false);
+            }
+
             await Task.Delay(RetryAfter, stopping).ConfigureAwait(false);
             return;
         }

@@ -54,6 +54,21 @@ public sealed class JobPlacementSpec
         Assert.Equal(2, (await runs.OnlyAsync()).Node);
     }
 
+    [Fact]
+    public async Task Successor_of_a_worker_that_stops_must_have_a_higher_token()
+    {
+        RecordedService.Runs runs = new();
+        _workers.UnionWith([2, 3]);
+        await using VirtualHosts cluster = await StartAsync(runs);
+        await LeadAsync(cluster, 1);
+        RecordedService first = await runs.OnlyAsync();
+
+        await cluster.StopAsync(first.Node);
+        await DelayAsync(2);
+
+        Assert.True(Assert.Single(runs.Active).Leader.Term > first.Leader.Term);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
