@@ -4,6 +4,7 @@ using RaftActors.Disk;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Internal.Scheduling;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
@@ -285,7 +286,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
                 open.OnRaiseBegins();
                 return true;
             });
-            UseSeed(RandomState.Fresh().Seed);
+            UseSeed(new SystemSecrets().Next());
             BeginCommand(default, DateTimeOffset.UtcNow);
             using MemoryStream results = new();
             return SqlAnswer.Complete(Change(change, results), results);

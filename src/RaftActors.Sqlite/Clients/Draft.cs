@@ -337,7 +337,7 @@ internal sealed class Draft : WriteSession
         Now = DateTimeOffset.UtcNow;
         if (statement.Writes)
         {
-            RandomState fresh = RandomState.Fresh();
+            RandomState fresh = Functions.NewRandom();
             Functions.Random = _allowsSeeds ? fresh : new(Seed: 0, Position: (ulong)fresh.Seed);
         }
 

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using RaftActors.Hashing;
+using RaftActors.Internal.Scheduling;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 using static RaftActors.Sqlite.Native.Sqlite3;
@@ -22,6 +23,7 @@ internal sealed unsafe class CommandFunctions
 
     private readonly Database _db;
     private readonly RandomSequence _random = new();
+    private readonly SystemSecrets _secrets = new();
     private (EntryId Id, DateTimeOffset Now) _command;
     private long _changes;
     private long _totalChanges;
@@ -30,6 +32,7 @@ internal sealed unsafe class CommandFunctions
     public CommandFunctions(Database db)
     {
         _db = db;
+        Random = NewRandom();
         nint state = db.StateFor(this);
         Replace("random", 0, &RandomNumber);
         Replace("randomblob", 1, &RandomBlob);
@@ -82,6 +85,9 @@ internal sealed unsafe class CommandFunctions
             sqlite3_set_last_insert_rowid(_db.Handle, rowid);
         }
     }
+
+    /// <summary>Returns the start of a sequence with a fresh seed from the system.</summary>
+    public RandomState NewRandom() => new(_secrets.Next(), Position: 0);
 
     public void BeginCommand(EntryId id, DateTimeOffset now, UInt128 seed)
     {

@@ -26,7 +26,7 @@ internal sealed class RandomSequence
 
     private RandomState _pageStart;
 
-    public RandomState State { get; set; } = RandomState.Fresh();
+    public RandomState State { get; set; }
 
     public ulong Next()
     {

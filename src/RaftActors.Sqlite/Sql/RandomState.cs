@@ -1,12 +1,6 @@
-using RaftActors.Internal.Scheduling;
-
 namespace RaftActors.Sqlite.Sql;
 
 /// <summary>All that the next numbers of a <see cref="RandomSequence"/> depend on.</summary>
 /// <param name="Seed">The secret. It is 0 in entries from before typed format 3, whose numbers follow from the position alone.</param>
 /// <param name="Position">The place in the sequence of that seed. It changes with each number.</param>
-internal readonly record struct RandomState(UInt128 Seed, ulong Position)
-{
-    /// <summary>The start of a sequence with a fresh seed from the system.</summary>
-    public static RandomState Fresh() => new(RaftRandomness.SystemSecret(), Position: 0);
-}
+internal readonly record struct RandomState(UInt128 Seed, ulong Position);

@@ -177,7 +177,7 @@ internal class Session : IDisposable
         Meter.Start(statement);
         if (PhaseOf(statement) == Phase.Reading)
         {
-            statement.Environment = (DateTimeOffset.UtcNow, RandomState.Fresh());
+            statement.Environment = (DateTimeOffset.UtcNow, Functions.NewRandom());
             _askQueryAt = 0;
         }
 
