@@ -391,7 +391,7 @@ public sealed partial class RaftStream : IStreamOperator
         TimeSpan began = _clock.Now;
         while (!TryVacate(removal.Id) && _clock.Now - began < limit / 2)
         {
-            await Task.Delay(_link.Settings.HeartbeatInterval).ConfigureAwait(false);
+            await Task.Delay(_link.Settings.HeartbeatInterval, CancellationToken.None).ConfigureAwait(false);
         }
 
         TimeSpan left = limit - (_clock.Now - began);

@@ -134,7 +134,7 @@ internal sealed class ClientHealth(RaftClock clock)
             _probe = probe;
             runner.Submit(probe);
             await probe.WaitAsync(CancellationToken.None).ConfigureAwait(false);
-            await Task.Delay(ProbePause).ConfigureAwait(false);
+            await Task.Delay(ProbePause, CancellationToken.None).ConfigureAwait(false);
         }
 
         Volatile.Write(ref _isProbing, false);
