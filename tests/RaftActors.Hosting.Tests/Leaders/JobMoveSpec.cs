@@ -32,6 +32,7 @@ public sealed class JobMoveSpec : IAsyncLifetime
     [Theory]
     [InlineData("transfer")]
     [InlineData("stop")]
+    [InlineData("signal")]
     [InlineData("remove")]
     public async Task Planned_move_must_ship_an_order_once_and_not_pause_writes(string move)
     {
@@ -43,6 +44,7 @@ public sealed class JobMoveSpec : IAsyncLifetime
         {
             "transfer" => leader.TransferLeadershipAsync(),
             "stop" => _blogs.Hosts.StopAsync(first),
+            "signal" => SignalAsync(first),
             _ => leader.RemoveMemberAsync(leader.NodeId),
         };
         await Blogs.WaitAsync(0.5);
@@ -104,6 +106,13 @@ public sealed class JobMoveSpec : IAsyncLifetime
 
         Assert.NotEqual(first, _shop.Taken.Last().Node);
         Assert.Equal($"shipped by {_shop.Taken.Last().Node}", (await _blogs.NamesAsync(first))[^1]);
+    }
+
+    /// <summary>As after SIGTERM, leadership moves before the host stops its services.</summary>
+    private Task SignalAsync(int node)
+    {
+        _blogs.Hosts[node].GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        return _blogs.Hosts.StopAsync(node);
     }
 
     /// <summary>Returns the node that is working on the new order.</summary>
