@@ -30,6 +30,9 @@ internal sealed class HostShutdown : IExtension
     // Akka's own handler of SIGTERM would close remoting while requests are still open.
     private const string NoSignalHandler = "akka.coordinated-shutdown.run-by-clr-shutdown-hook = off";
 
+    /// <summary>How long the steps of a stop still have their node after one of them has used up the host's timeout.</summary>
+    private static readonly TimeSpan LastSteps = TimeSpan.FromSeconds(5);
+
     private readonly ActorSystem _system;
     private readonly IServiceProvider _services;
     private readonly HostOptions _options;
@@ -121,6 +124,7 @@ internal sealed class HostShutdown : IExtension
     private async Task StopAsync(TimeSpan timeout)
     {
         _sinceStop.Start();
+        IHost? host = _services.GetService<IHost>();
 
         // A process with only clients has no streams.
         if (_system.TryGetExtension(out RaftStreams streams))
@@ -133,6 +137,12 @@ internal sealed class HostShutdown : IExtension
 
         // For a program that starts its host and then waits for the actor system, and so never stops the host.
         await _system.WhenTerminated.WaitAsync(timeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (host is Applications.NodeHost { IsStopping: true })
+        {
+            await _system.WhenTerminated.WaitAsync(LastSteps, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         if (!_system.WhenTerminated.IsCompleted)
         {
             await CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);

@@ -391,7 +391,7 @@ internal sealed class JobPlacement : Feature
         _ when IsSilent(id) => $"node {id} has it and does not answer",
         JobPhase.Starting => $"node {id} has it and has not finished its start",
         JobPhase.Waiting => $"node {id} has it and waits",
-        _ => $"node {id} has it, but is stopping, has failed, or has an earlier run that ignores its cancellation",
+        _ => $"node {id} has it, but is stopping, is behind, has failed, or has an earlier run that ignores its cancellation",
     };
 
     /// <summary>Who has a job in this term.</summary>

@@ -11,6 +11,9 @@ namespace RaftActors.Features.Jobs;
 /// </remarks>
 internal sealed class OwnJobs : Feature
 {
+    /// <summary>How long a granted job waits for this member's state machine, before the member leaves it to the others.</summary>
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(10);
+
     private readonly FeatureContext _member;
     private readonly FeatureTimer _timer;
     private readonly Dictionary<string, Slot> _slots = new(StringComparer.Ordinal);
@@ -26,6 +29,9 @@ internal sealed class OwnJobs : Feature
 
     /// <summary>When the term or the leader last changed.</summary>
     private TimeSpan _leaderSince;
+
+    /// <summary>The entry that this member has failed to apply in time for a grant. Until it has, it takes no job.</summary>
+    private LogIndex _missed;
 
     public OwnJobs(FeatureContext member)
     {
@@ -43,7 +49,9 @@ internal sealed class OwnJobs : Feature
 
     private bool HasLeader => !_member.Raft.Leader.IsNone;
 
-    private bool CanRunJobs => _member.Failure is null && !Host!.IsShuttingDown
+    private bool IsBehind => _member.Raft.AppliedIndex < _missed;
+
+    private bool CanRunJobs => _member.Failure is null && !Host!.IsShuttingDown && !IsBehind
         && _member.Raft.Membership.Find(_member.Self) is { Kind: not MemberKind.LogOnly };
 
     public override void Handle(IFeatureInput input)
@@ -103,6 +111,7 @@ internal sealed class OwnJobs : Feature
     {
         if (grant is not null)
         {
+            slot.StartBy = IsGranted(slot) ? slot.StartBy : _member.Now + CatchUpTimeout;
             slot.Grant = grant;
             slot.GrantedIn = Term;
             slot.Run?.Extend(Term);
@@ -147,7 +156,7 @@ internal sealed class OwnJobs : Feature
         }
 
         bool awaitsLeader = jobs.Length > 0 && HasLeader && _reportedIn != Term;
-        if (!awaitsLeader && !_slots.Values.Any(slot => slot.Run is null ? IsGranted(slot) : slot.StopBy is not null))
+        if (!awaitsLeader && !IsBehind && !_slots.Values.Any(slot => slot.Run is null ? IsGranted(slot) : slot.StopBy is not null))
         {
             _timer.Cancel();
         }
@@ -163,6 +172,11 @@ internal sealed class OwnJobs : Feature
         if (!_slots.TryGetValue(offer.Name, out Slot? slot))
         {
             _slots[offer.Name] = slot = new Slot();
+        }
+
+        if (slot.Run is null && IsGranted(slot) && _member.Now >= slot.StartBy)
+        {
+            _missed = slot.Grant!.After;
         }
 
         JobPhase phase = CanRunJobs ? offer.Phase : JobPhase.Unavailable;
@@ -250,6 +264,9 @@ internal sealed class OwnJobs : Feature
         public JobGrant? Grant { get; set; }
 
         public Term GrantedIn { get; set; }
+
+        /// <summary>When the grant is given up, unless the run has begun.</summary>
+        public TimeSpan StartBy { get; set; }
 
         public IJobRun? Run { get; set; }
 

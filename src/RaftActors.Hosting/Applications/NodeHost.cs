@@ -34,6 +34,9 @@ internal sealed class NodeHost : IHost, IAsyncDisposable
 
     public IServiceProvider Services => _host.Services;
 
+    /// <inheritdoc cref="_isStopping"/>
+    public bool IsStopping => _isStopping;
+
     /// <summary>Call it when all services are registered.</summary>
     public static void AddTo(IServiceCollection services, Application application)
     {

@@ -14,6 +14,12 @@ namespace RaftActors.Internal.Client.Requests;
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and the job may keep its token.")]
 internal sealed class JobRun(RaftStream stream, string job, Term term) : IJobRun
 {
+    /// <summary>
+    /// How long the tasks that a revoked run has left behind stay fenced after it has returned. One that lives longer is a timer or a loop
+    /// of the whole process, which the run has only happened to start, as by resolving a singleton.
+    /// </summary>
+    private static readonly TimeSpan LeftoverTime = TimeSpan.FromMinutes(1);
+
     private static readonly AsyncLocal<JobRun?> Flow = new();
 
     private readonly Lock _gate = new();
@@ -28,6 +34,7 @@ internal sealed class JobRun(RaftStream stream, string job, Term term) : IJobRun
 
     private long _grantedTerm = term.Value;
     private long _inDoubtIn;
+    private long _returnedAtTicks = long.MaxValue;
     private int _openWrites;
     private volatile bool _isRevoked;
     private volatile bool _hasEnded;
@@ -62,14 +69,17 @@ internal sealed class JobRun(RaftStream stream, string job, Term term) : IJobRun
     public bool HasEnded => _hasEnded;
 
     /// <summary>The answer to each write of a revoked run; null while it is not revoked.</summary>
-    public ProposalRefused? Refusal => _isRevoked && !_hasDeletedStream
+    public ProposalRefused? Refusal => _isRevoked && !HasNoFence
         ? new(RefusalCode.TermChanged, $"the write comes from a run of {job} that has been replaced, or has not ended in time")
         : null;
+
+    private bool HasNoFence => _hasDeletedStream
+        || (_hasEnded && (!_isRevoked || stream.Clock.Now.Ticks - Volatile.Read(ref _returnedAtTicks) > LeftoverTime.Ticks));
 
     /// <summary>Submits a write of the application, behind the fence of the run that makes it, if any.</summary>
     public static void Submit(PendingProposal proposal, StreamLink link)
     {
-        if (Current is not { } run || run is { _hasEnded: true, _isRevoked: false } or { _hasDeletedStream: true })
+        if (Current is not { } run || run.HasNoFence)
         {
             link.Gate.Submit(proposal);
         }
@@ -84,7 +94,11 @@ internal sealed class JobRun(RaftStream stream, string job, Term term) : IJobRun
 
     public void OnDeleted(StreamId deleted) => _hasDeletedStream |= deleted == stream.Id;
 
-    public void OnReturned() => _returned.TrySetResult();
+    public void OnReturned()
+    {
+        Volatile.Write(ref _returnedAtTicks, stream.Clock.Now.Ticks);
+        _returned.TrySetResult();
+    }
 
     // The application's callbacks run on the thread pool.
     public void Cancel() => _ = _cancellation.CancelAsync();
@@ -101,7 +115,7 @@ internal sealed class JobRun(RaftStream stream, string job, Term term) : IJobRun
         AnnounceChange();
     }
 
-    /// <remarks>Tasks that a run leaves behind are no longer fenced once it has ended, unless it was revoked.</remarks>
+    /// <remarks>Tasks that a run leaves behind are no longer fenced once it has ended; if it was revoked, a minute later.</remarks>
     public bool TryEnd()
     {
         lock (_gate)
