@@ -124,7 +124,6 @@ internal sealed class HostShutdown : IExtension
     private async Task StopAsync(TimeSpan timeout)
     {
         _sinceStop.Start();
-        IHost? host = _services.GetService<IHost>();
 
         // A process with only clients has no streams.
         if (_system.TryGetExtension(out RaftStreams streams))
@@ -137,7 +136,7 @@ internal sealed class HostShutdown : IExtension
 
         // For a program that starts its host and then waits for the actor system, and so never stops the host.
         await _system.WhenTerminated.WaitAsync(timeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (host is Applications.NodeHost { IsStopping: true })
+        if (!_system.WhenTerminated.IsCompleted && _services.GetService<IHost>() is Applications.NodeHost { IsStopping: true })
         {
             await _system.WhenTerminated.WaitAsync(LastSteps, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -20,7 +20,7 @@ public sealed class ReleasedShopSpec(ITestOutputHelper output) : ReleasedApplica
         string[] sql = ["sql", "--node", Nodes.AddressOf(1), "--stream", "store"];
         string[] change = [.. sql, "UPDATE orders SET note = 'mended' WHERE id = 1", "--confirm", "change 1 row in store"];
 
-        (await Tool.RunAsync(change)).MustBe(1, "Nothing was changed. Release 0.4.0 could not apply");
+        (await Tool.RunAsync(change)).MustBe(1, "Nothing was changed. The previous build could not apply");
         (await Tool.RunAsync([.. sql, "ANALYZE"])).MustBe(1, "0.4.0");
         (await Tool.RetryAsync("finalize", "--node", Nodes.AddressOf(2))).MustBe(0);
         (await Tool.RunAsync(change)).MustBe(0);

@@ -141,6 +141,59 @@ public sealed class JobPlacementSpec
     }
 
     [Fact]
+    public async Task Loop_that_a_replaced_run_has_left_behind_must_write_again_after_a_minute()
+    {
+        ConcurrentQueue<Task> writes = new();
+        RecordedService.Runs runs = new() { Work = StartLoopAsync };
+        _workers.UnionWith([1, 2, 3]);
+        await using VirtualHosts cluster = await StartAsync(runs);
+        RecordedService first = await runs.OnlyAsync();
+
+        cluster.MachineOf(first.Node).IsPartitioned = true;
+        await DelayAsync(10);
+        cluster.MachineOf(first.Node).IsPartitioned = false;
+        await Poll.UntilAsync(() => writes.Count == 1);
+        await DelayAsync(70);
+
+        Assert.Equal([TaskStatus.Faulted, TaskStatus.RanToCompletion], writes.Select(write => write.Status));
+
+        Task StartLoopAsync(RecordedService run)
+        {
+            _ = WriteTwiceAsync(run);
+            return Task.Delay(Timeout.Infinite, run.Token);
+        }
+
+        async Task WriteTwiceAsync(RecordedService run)
+        {
+            await Task.Delay(Timeout.Infinite, run.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await DelayAsync(20);
+            writes.Enqueue(run.Leader.Typed<Add>().ProposeAsync(new Add(1)));
+            await DelayAsync(60);
+            writes.Enqueue(run.Leader.Typed<Add>().ProposeAsync(new Add(1)));
+        }
+    }
+
+    [Fact]
+    public async Task Worker_whose_state_machine_is_stuck_must_leave_the_service_to_another()
+    {
+        RecordedService.Runs runs = new();
+        _workers.UnionWith([2, 3]);
+        await using VirtualHosts cluster = await ReadyAsync(
+            new(3, host => AddService(host, Name, runs), akka => akka.WithRaftStream<SlowOnNodeTwo>(Name))
+            {
+                Timeouts = HostCluster.ProductDefaults,
+            });
+        await LeadAsync(cluster, 3);
+        await cluster.System(3).GetRaftStream<Add, long>(Name).ProposeAsync(new Add(1));
+
+        await cluster.System(3).GetRaftStream(Name).TransferLeadershipAsync(new NodeId(1));
+        await DelayAsync(20);
+
+        Assert.Equal(3, Assert.Single(runs.Active).Node);
+        await DelayAsync(20);
+    }
+
+    [Fact]
     public async Task Health_must_name_a_service_whose_only_node_is_gone()
     {
         RecordedService.Runs runs = new();
@@ -329,6 +382,15 @@ public sealed class JobPlacementSpec
         if (_workers.Contains(NodeOf(host)))
         {
             host.Services.AddSingleton(runs).AddRaftLeaderService<RecordedService>(stream);
+        }
+    }
+
+    public sealed class SlowOnNodeTwo(IConfiguration configuration) : IStateMachine<Add, long>
+    {
+        public long Apply(Add command)
+        {
+            Thread.Sleep(TimeSpan.FromSeconds(configuration.GetValue<int>("Raft:NodeId") == 2 ? 30 : 0));
+            return command.Amount;
         }
     }
 

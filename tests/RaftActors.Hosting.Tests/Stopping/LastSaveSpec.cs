@@ -43,6 +43,25 @@ public sealed class LastSaveSpec
     }
 
     [Fact]
+    public async Task Save_must_be_stored_after_another_step_has_used_up_the_timeout()
+    {
+        await using SeededBlogs blogs = new();
+        await blogs.Hosts.StartAllAsync();
+        await blogs.Hosts.StopAsync(3);
+        blogs.Services = host => host.Services.AddHostedService(services => new EveryStep(step => step switch
+        {
+            "StoppingAsync" => Task.Delay(new HostOptions().ShutdownTimeout + TimeSpan.FromSeconds(1)),
+            "StoppedAsync" => SaveAsync(blogs, services, "late"),
+            _ => Task.CompletedTask,
+        }));
+        await blogs.StartAsync(3);
+
+        await blogs.Hosts.StopAsync(3);
+
+        Assert.Contains("late", await blogs.NamesAsync(1));
+    }
+
+    [Fact]
     public async Task Save_in_a_callback_that_finds_no_majority_must_fail_the_process()
     {
         await using SeededBlogs blogs = new();
