@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Hosting.Catalog;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting;
@@ -161,12 +160,6 @@ public sealed class CatalogStream<TCommand>
         }
 
         object sent = key is null ? command : new IdempotentCommand(key, command);
-        if (JobRun.Current is { HasEnded: false } run && run.Stream.Id == Id)
-        {
-            // Only the local member can fence the writes of this stream's own service or reader.
-            return SentCommands.Note(run.Stream.Typed<TCommand>(_host.Link.System).SendAsync<T>(sent, null, cancellationToken));
-        }
-
-        return _host.Router.ProposeAsync<T>(Id.Value, Name, sent, cancellationToken);
+        return _host.Router.ProposeAsync<TCommand, T>(Id.Value, Name, sent, cancellationToken);
     }
 }

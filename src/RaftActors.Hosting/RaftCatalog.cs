@@ -4,7 +4,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Hosting.Problems;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting;
@@ -177,7 +176,7 @@ public sealed class RaftCatalog<TCommand>
 
         // The time that readers take does not count.
         TimeSpan used = Link.Now - began;
-        if (waitsForReaders && (Link.Readers.Count > 0 || ReaderDrain.KnownReaders(Link).Any()))
+        if (waitsForReaders && (Link.Readers.Count > 0 || Link.KnownReaders.Any()))
         {
             await _host.WaitForReadersAsync(what, id, cancellationToken).ConfigureAwait(false);
         }
@@ -187,7 +186,7 @@ public sealed class RaftCatalog<TCommand>
             async limit =>
             {
                 await Link.WriteAsync(new CatalogCommand.Delete(id), limit).ConfigureAwait(false);
-                JobRun.Current?.OnDeleted(new StreamId(id));
+                CatalogLink.OnDeleted(id);
                 await Link.View.UntilAsync(s => !s.Nodes.Values.Any(n => n.IsUp && n.Obsolete.Contains(id)), limit).ConfigureAwait(false);
                 return true;
             },

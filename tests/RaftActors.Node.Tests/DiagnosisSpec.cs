@@ -47,7 +47,7 @@ public sealed class DiagnosisSpec
     public void Nodes_that_have_lost_all_data_without_backups_must_be_told_to_check_their_volumes()
     {
         Faults fault = FoundingVeto.OfRecord(new NodeId(1), "/var/lib/shop/log", "/record").Fault;
-        string[]? codes = MemberFaults.Write(fault, StreamHealth.NoLeader);
+        string[]? codes = FaultCodes.Write(fault, StreamHealth.NoLeader);
         MemberReport[] all = [.. ((uint[])[1, 2, 3]).Select(node => Leaderless(node) with { LastIndex = 0, Faults = codes })];
 
         Diagnosis found = Of(all)!;
@@ -184,7 +184,7 @@ public sealed class DiagnosisSpec
     public void The_wording_of_a_reason_must_lead_to_no_advice()
     {
         const string Reason = "applying entry 7 failed: The journal is damaged, and this member is fenced";
-        string[]? codes = MemberFaults.Write(Faults.None, StreamHealth.Failed);
+        string[]? codes = FaultCodes.Write(Faults.None, StreamHealth.Failed);
 
         Diagnosis found = Of(Member(1), Member(2), Failed(3) with { Faults = codes, Failure = Reason })!;
 

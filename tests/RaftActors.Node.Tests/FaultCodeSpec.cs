@@ -1,6 +1,4 @@
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Diagnostics.Advice;
-using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 using Xunit;
@@ -22,7 +20,7 @@ public sealed class FaultCodeSpec
         MemberReport report = MemberReport.TryRead(Sample)!;
         Faults all = Enum.GetValues<Faults>().Where(fault => report.Has(fault)).Aggregate((some, fault) => some | fault);
 
-        Assert.Equal(report.Faults, MemberFaults.Write(all, StreamHealth.Failed));
+        Assert.Equal(report.Faults, FaultCodes.Write(all, StreamHealth.Failed));
         Assert.Equal((812, "to version 2"), (report.StoppedAt, report.HeldMigration));
     }
 
@@ -41,6 +39,6 @@ public sealed class FaultCodeSpec
 
         Assert.Equal(
             [Faults.Fenced, Faults.ContradictsLeader, Faults.NoSnapshot, Faults.DamagedLog, Faults.DamagedLog, Faults.None],
-            causes.Select(MemberFaults.Of));
+            causes.Select(FaultCodes.Of));
     }
 }

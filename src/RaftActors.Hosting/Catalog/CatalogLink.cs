@@ -63,10 +63,26 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     /// <summary>The catalog's stream lacks its quorum because a deployment adds or removes it.</summary>
     public bool AwaitsRollout => Started.IsCompleted && Started.Result.Link.Status.AwaitsRollout;
 
+    /// <summary>Which node has which reader, as far as the nodes have told each other.</summary>
+    public IEnumerable<(NodeId Node, string Name)> KnownReaders =>
+        from stream in Streams.All
+        where stream.Definition.IsCatalog && stream.Definition.Name == name
+        from known in stream.Link.Status.Work.Jobs.Known
+        let reader = LeaderServiceKey.ReaderIn(known.Job)
+        where reader is not null
+        select (known.Member, reader);
+
     /// <summary>Cancelled <c>stop-timeout</c> after the host has begun to stop.</summary>
     public CancellationToken EndOfWaits() => WatchLimit.Of(system).Next(null);
 
     public static TimeSpan ElectionTimeoutOf(RaftStream stream) => stream.Link.Settings.ElectionTimeoutMax;
+
+    /// <inheritdoc cref="RaftStream.TryVacate"/>
+    public static bool TryVacate(RaftStream stream, IEnumerable<uint> leaving) =>
+        stream.TryVacate([.. leaving.Select(id => new NodeId(id))]);
+
+    /// <summary>Lets a service that has deleted its own stream go on writing to others.</summary>
+    public static void OnDeleted(uint id) => JobRun.Current?.OnDeleted(new StreamId(id));
 
     public static Exception DiskFull(string reason) => new ProposalFailedException(new ProposalRefused(RefusalCode.DiskFull, reason));
 

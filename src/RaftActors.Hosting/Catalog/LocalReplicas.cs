@@ -166,7 +166,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     {
         // This node's view may be older than that of the previous leader, whose change it must not undo.
         RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
-        if (!stream.TryVacate([.. seen.Holders.Except(seen.Nodes).Select(id => new NodeId(id))]))
+        if (!CatalogLink.TryVacate(stream, seen.Holders.Except(seen.Nodes)))
         {
             // The services and readers of a replica that leaves have to finish while they can still write. A leader that
             // leaves hands over first, so that they continue on its successor while the new replica is filled.

@@ -34,15 +34,6 @@ internal sealed class ReaderDrain
         }
     }
 
-    /// <summary>Which node has which reader, as far as the nodes have told each other.</summary>
-    public static IEnumerable<(NodeId Node, string Name)> KnownReaders(CatalogLink catalog) =>
-        from stream in catalog.Streams.All
-        where stream.Definition.IsCatalog && stream.Definition.Name == catalog.Name
-        from known in stream.Link.Status.Work.Jobs.Known
-        let reader = LeaderServiceKey.ReaderIn(known.Job)
-        where reader is not null
-        select (known.Member, reader);
-
     /// <summary>Waits until all readers are at that index. Returns the stream's end by then, or null if they are there too.</summary>
     private async Task<long?> ReachAsync(long target, CancellationToken cancellationToken)
     {
@@ -95,7 +86,7 @@ internal sealed class ReaderDrain
         ReaderPositions? unknown = null;
         ReaderPositions? merged = null;
         List<(string Name, long Position, string Failure)> readers =
-            [.. KnownReaders(_catalog).Where(reader => stream.IsHeldBy(reader.Node.Value)).Select(reader => (reader.Name, -1L, ""))];
+            [.. _catalog.KnownReaders.Where(reader => stream.IsHeldBy(reader.Node.Value)).Select(reader => (reader.Name, -1L, ""))];
         await foreach (var asked in Task.WhenEach(nodes.Select(AskNodeAsync)).ConfigureAwait(false))
         {
             (uint node, ReaderPositions? answer) = await asked.ConfigureAwait(false);

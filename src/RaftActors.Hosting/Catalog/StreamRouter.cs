@@ -25,9 +25,15 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
 
     /// <summary>Encodes the command before it returns, so the caller may then change it.</summary>
     /// <exception cref="StreamNotFoundException">The stream was deleted.</exception>
-    public Task<T> ProposeAsync<T>(uint id, string name, object command, CancellationToken cancellationToken) => SentCommands.Note(
-        LiveClientOf(id, name)?.Caller.ProposeAsync<T>(command, cancellationToken) ?? Deleted<T>(id, name),
-        (command as IdempotentCommand)?.Key);
+    public Task<T> ProposeAsync<TCommand, T>(uint id, string name, object command, CancellationToken cancellationToken)
+        where TCommand : notnull
+    {
+        // Only the local member can fence the writes of this stream's own service or reader.
+        Task<T> answer = JobRun.Current is { HasEnded: false } run && run.Stream.Id.Value == id
+            ? run.Stream.Typed<TCommand>(catalog.System).SendAsync<T>(command, null, cancellationToken)
+            : LiveClientOf(id, name)?.Caller.ProposeAsync<T>(command, cancellationToken) ?? Deleted<T>(id, name);
+        return SentCommands.Note(answer, (command as IdempotentCommand)?.Key);
+    }
 
     /// <inheritdoc cref="ProposeAsync"/>
     public Task<T> QueryAsync<T>(

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -99,7 +98,7 @@ internal sealed record MemberReport
 
     public long ManagedMemoryBytes { get; init; }
 
-    /// <summary>The codes of its <see cref="Advice.Faults"/>; absent if it has none, and up to 0.7.0.</summary>
+    /// <summary>The codes of its <see cref="Diagnostics.Faults"/>; absent if it has none, and up to 0.7.0.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string[]? Faults { get; init; }
 
@@ -178,7 +177,7 @@ internal sealed record MemberReport
         Health = WordFor(s.Health),
         HealthReason = s.HealthReason,
         Failure = s.FailureReason,
-        Faults = MemberFaults.Write(s.Faults, s.Health),
+        Faults = FaultCodes.Write(s.Faults, s.Health),
         StoppedAt = s.StoppedAt?.Value,
         Ready = s.IsReady,
         LeaseValid = s.IsLeaderLeaseValid,

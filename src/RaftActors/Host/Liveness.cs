@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Host;
 

@@ -34,6 +34,9 @@ public static class Locks
         }
     }
 
+    public static bool TryEnter(Lock gate, TimeSpan timeout) =>
+        gate.TryEnter() || (AwaitRelease(gate, static g => g.TryEnter(), static g => g.Exit(), timeout) && TryEnter(gate, timeout));
+
     public static Lock.Scope EnterScope(Lock gate)
     {
         Enter(gate);

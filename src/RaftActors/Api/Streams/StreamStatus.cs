@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using RaftActors.Features.Tables;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors;
 

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Diagnostics.Advice;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Client.Published;
 

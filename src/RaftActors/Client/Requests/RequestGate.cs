@@ -2,7 +2,6 @@ using System.Collections.Frozen;
 using Akka.Actor;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Internal.Client.Requests;
 
@@ -129,7 +128,7 @@ internal sealed class RequestGate(StreamContext context)
     public void OnFailure(Exception? cause)
     {
         _awaitsResources = cause is not OutOfMemoryException && StorageTrouble.IsShortage(cause);
-        _fault = MemberFaults.Of(cause);
+        _fault = FaultCodes.Of(cause);
     }
 
     /// <summary>

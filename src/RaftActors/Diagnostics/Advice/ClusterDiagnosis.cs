@@ -122,7 +122,7 @@ internal sealed class ClusterDiagnosis
     }
 
     /// <summary>Nothing may be advised then, because the rules would count on that member's disk, which may be bad.</summary>
-    private Diagnosis? UnexplainedFailure() => Array.Find(_facts.All, MemberFaults.IsUnexplained) is { } member
+    private Diagnosis? UnexplainedFailure() => Array.Find(_facts.All, FaultCodes.IsUnexplained) is { } member
         ? new(TwoHistories()?.Problem ?? DescribeHealth(member))
         {
             First = $"Node {member.NodeId} runs another release, whose fault this one cannot judge. Keep the data of all nodes, and run "

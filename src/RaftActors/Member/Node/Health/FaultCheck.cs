@@ -1,5 +1,5 @@
 using RaftActors.Internal.Client.Published;
-using RaftActors.Internal.Diagnostics.Advice;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Replicator;
 
