@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using RaftActors.Internal.Configuration;
-using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Host;
 
