@@ -20,20 +20,23 @@ public sealed class MovedKeysSpec
         await using KeyCluster cluster = new(3);
         string[] payloads = [.. cluster.Hosts.Founders.Select(node => ProtectBeforeMove(cluster, node))];
         cluster.ImportFrom = CreateFile(cluster);
+        List<Exception?> failures = [];
         cluster.Hosts.BeforeRun = async (_, services) =>
         {
             // This takes the start-up lock, so the other nodes reach their own first use of the keys only after this one has started.
             await using RaftDataSource shop = new("shop", services);
             await using DbCommand read = shop.CreateCommand("SELECT count(*) FROM products");
             await read.ExecuteScalarAsync();
-            Assert.All(payloads, payload => Assert.Equal(Text, Unprotect(services, payload)));
+            failures.Add(Record.Exception(() => Assert.All(payloads, payload => Assert.Equal(Text, Unprotect(services, payload)))));
         };
 
         await cluster.Hosts.StartAllAsync();
 
+        Assert.Equal([null, null, null], failures);
         await cluster.Hosts.LoggedAsync(ProfileRead);
         string[] later = [.. cluster.Hosts.Founders.Select(cluster.Protect)];
         await cluster.RestartAllAsync();
+        Assert.All(failures, Assert.Null);
         foreach (int node in cluster.Hosts.Founders)
         {
             Assert.All(later, payload => Assert.Equal(Text, cluster.Unprotect(node, payload)));
