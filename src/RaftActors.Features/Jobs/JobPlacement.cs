@@ -40,6 +40,9 @@ internal sealed class JobPlacement : Feature
     /// <summary>The latest earlier term in the log. A leader starts jobs only after a commit, so none has done that since.</summary>
     private Term _previousTerm;
 
+    /// <summary>The latest term that this member has tried to end by a transfer.</summary>
+    private Term _resignedIn;
+
     private TimeSpan _leadsSince;
     private TimeSpan _nextResignation;
     private (NodeId[] Members, TimeSpan Until) _leaving = ([], TimeSpan.Zero);
@@ -246,7 +249,7 @@ internal sealed class JobPlacement : Feature
         {
             if (!candidate.IsNone)
             {
-                Resign(job, holder.Member, hasEnded: false);
+                Resign(job, holder.Member, candidate, hasEnded: false);
             }
 
             return NodeId.None;
@@ -296,7 +299,7 @@ internal sealed class JobPlacement : Feature
         // Another leader would interrupt the removal that the job has made way for.
         if (!_leaving.Members.Any(IsLeaving))
         {
-            Resign(job, earlier, hasEnded: true);
+            Resign(job, earlier, on, hasEnded: true);
         }
 
         return NodeId.None;
@@ -312,7 +315,7 @@ internal sealed class JobPlacement : Feature
     }
 
     /// <summary>Ends this term. That stops the writes of the holder, and gives its successor a higher fencing token.</summary>
-    private void Resign(string job, NodeId holder, bool hasEnded)
+    private void Resign(string job, NodeId holder, NodeId next, bool hasEnded)
     {
         if (_member.Now < _nextResignation || !_member.Raft.TransferTarget.IsNone)
         {
@@ -331,7 +334,10 @@ internal sealed class JobPlacement : Feature
 
         if (_member.Raft.HasSuccessor)
         {
-            _member.Emit(new FeatureEffect.StepRaft(new RaftInput.TransferLeadership(0, NodeId.None, _member.Options.ElectionTimeoutMax)));
+            // The core might choose the holder, whose node may be stopping. But the next member may be unable to lead, so it is tried once.
+            NodeId target = next != _member.Self && _member.Raft.Membership.IsVoter(next) && _resignedIn != _term ? next : NodeId.None;
+            _resignedIn = _term;
+            _member.Emit(new FeatureEffect.StepRaft(new RaftInput.TransferLeadership(0, target, _member.Options.ElectionTimeoutMax)));
         }
         else
         {

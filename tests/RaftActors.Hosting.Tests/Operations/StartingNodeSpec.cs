@@ -38,8 +38,9 @@ public sealed class StartingNodeSpec
     {
         await using VirtualHosts cluster = await FoundAsync(3);
         cluster.MachineOf(1).IsDiskBroken = true;
-        await cluster.Stream(2, "second").TriggerElectionAsync();
-        await cluster.Stream(3, "second").TriggerElectionAsync();
+
+        // The write makes node 1 meet its broken disk. Its outcome does not matter.
+        await Record.ExceptionAsync(() => cluster.System(2).GetRaftStream<Add, long>("second").ProposeAsync(new Add(1)));
         await Poll.UntilAsync(async () => (await cluster.Stream(1, "second").GetStatusAsync()).Health == StreamHealth.Failed);
 
         (int code, string output) = await RunAsync(cluster, "nodes", "drain", "--id", "3");
