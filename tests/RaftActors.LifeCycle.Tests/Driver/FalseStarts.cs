@@ -2,7 +2,7 @@ using Dapper;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Configuration;
-using RaftActors.Internal.Diagnostics.Advice;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
