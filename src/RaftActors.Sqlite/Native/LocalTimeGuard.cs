@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Microsoft.Data.Sqlite;
@@ -14,11 +15,15 @@ namespace RaftActors.Sqlite.Native;
 /// </remarks>
 internal static unsafe class LocalTimeGuard
 {
+    private static readonly ThreadLocal<bool> Switch = SwitchOfProcess();
     private static readonly Lazy<bool> IsInstalled = new(TryInstall);
 
     /// <summary>True while this thread runs a statement that all members repeat.</summary>
-    [field: ThreadStatic]
-    public static bool IsOn { get; set; }
+    public static bool IsOn
+    {
+        get => Switch.Value;
+        set => Switch.Value = value;
+    }
 
     /// <summary>Installs the guard, once for the process.</summary>
     /// <exception cref="NotSupportedException">The library was built without that possibility.</exception>
@@ -34,6 +39,21 @@ internal static unsafe class LocalTimeGuard
     /// <summary>True for the error with which SQLite ends a statement that the guard has stopped.</summary>
     public static bool HasCaused(SqliteException e) =>
         e.SqliteErrorCode == ResultCodes.Error && e.Message.Contains("'local time unavailable'", StringComparison.Ordinal);
+
+    /// <summary>
+    /// A process may load this assembly once for each of its plug-ins. SQLite calls only the latest replacement, so they share the switch.
+    /// </summary>
+    [SuppressMessage("Design", "MA0064", Justification = "No private object is common to the copies of an assembly.")]
+    private static ThreadLocal<bool> SwitchOfProcess()
+    {
+        const string Key = "RaftActors.Sqlite.LocalTimeGuard";
+        lock (AppDomain.CurrentDomain)
+        {
+            ThreadLocal<bool> shared = AppContext.GetData(Key) as ThreadLocal<bool> ?? new ThreadLocal<bool>();
+            AppContext.SetData(Key, shared);
+            return shared;
+        }
+    }
 
     private static bool TryInstall()
     {

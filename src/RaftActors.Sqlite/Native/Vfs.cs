@@ -10,7 +10,8 @@ internal unsafe struct Vfs
     public const int MainFlag = 0x100;
     public const int WalFlag = 0x80000;
 
-    private static readonly HashSet<string> Registered = [];
+    /// <summary>The name that SQLite knows for each name that <see cref="Derive"/> was given.</summary>
+    private static readonly Dictionary<string, string> Registered = [];
 
     public int Version;
     public int FileBytes;
@@ -32,24 +33,30 @@ internal unsafe struct Vfs
 
     /// <summary>Registers a changed copy of a file system, once for each name. It is never freed.</summary>
     /// <param name="original">Null for the operating system's.</param>
-    /// <param name="name">The name of the copy, which is also returned.</param>
+    /// <param name="name">What the copy is for.</param>
     /// <param name="change">Replaces its methods.</param>
+    /// <returns>
+    /// The name to open databases with. It is unique in the process, which may load this assembly once for each of its plug-ins, and has
+    /// only one SQLite for all of them.
+    /// </returns>
     public static string Derive(string? original, string name, Change change)
     {
         lock (Registered)
         {
-            if (Registered.Add(name))
+            if (!Registered.TryGetValue(name, out string? unique))
             {
                 Vfs* copy = (Vfs*)NativeMemory.Alloc((nuint)sizeof(Vfs));
                 NativeMemory.Copy(Find(original), copy, (nuint)(sizeof(Vfs) - sizeof(Vfs*)));
-                copy->Name = Marshal.StringToCoTaskMemUTF8(name);
+                unique = $"{name}-{(nuint)copy:x}";
+                copy->Name = Marshal.StringToCoTaskMemUTF8(unique);
                 copy->Original = Find(original);
                 change(copy);
                 _ = Sqlite3.sqlite3_vfs_register(copy, 0);
+                Registered.Add(name, unique);
             }
-        }
 
-        return name;
+            return unique;
+        }
     }
 
     /// <summary>Tries it, as SQLite does for a large savepoint.</summary>

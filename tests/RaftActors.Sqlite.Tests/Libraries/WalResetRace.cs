@@ -11,16 +11,13 @@ namespace RaftActors.Sqlite.Tests.Libraries;
 /// </summary>
 internal static unsafe class WalResetRace
 {
-    private const string Name = "wal-reset";
+    private static readonly string Name = Vfs.Derive(null, "wal-reset", static vfs => vfs->Open = &Open);
 
     private static Action? _onUnmap;
 
     /// <summary>Returns the values of a row that was set from 0 to 1, after a plain checkpoint and after one of ours.</summary>
-    public static string Run(string folder)
-    {
-        Vfs.Derive(null, Name, static vfs => vfs->Open = &Open);
-        return $"plain {Race(Path.Combine(folder, "plain.db"), isPlain: true)}, ours {Race(Path.Combine(folder, "ours.db"), false)}";
-    }
+    public static string Run(string folder) =>
+        $"plain {Race(Path.Combine(folder, "plain.db"), isPlain: true)}, ours {Race(Path.Combine(folder, "ours.db"), false)}";
 
     private static long Race(string file, bool isPlain)
     {
