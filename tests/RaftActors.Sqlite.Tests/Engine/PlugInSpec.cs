@@ -33,7 +33,9 @@ public sealed class PlugInSpec
         Assert.NotSame(AssemblyLoadContext.Default, AssemblyLoadContext.GetLoadContext(typeof(SqliteStore).Assembly));
         using TestStore store = new("CREATE TABLE times (at)", new StoreOptions());
         store.Apply("INSERT INTO times VALUES (datetime('now'))");
-        store.Apply("INSERT INTO times VALUES (datetime('now', @modifier))", new { modifier = "localtime" });
+
+        // A computed modifier is noticed only when SQLite asks for the time zone.
+        store.Apply("INSERT INTO times VALUES (datetime('now', 'local' || 'time'))");
         return store.Text("SELECT at FROM times");
     }
 }
