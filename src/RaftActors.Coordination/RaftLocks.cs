@@ -94,20 +94,13 @@ public sealed class RaftLocks : IExtension
     internal LockClient ClientOfNamesake(ActorPath shard, int earlier) =>
         _namesakes[shard] = _furtherClients.GetOrAdd(earlier, _ => new Lazy<LockClient>(StartClient)).Value;
 
-    /// <summary>The holder of a lock, and then the most recently renewed sessions. Null from voters before 0.6.0.</summary>
+    /// <summary>The holder of a lock, and then the most recently renewed sessions.</summary>
     /// <param name="name">The lock.</param>
     /// <param name="prefix">What the owners of those sessions start with; null for actor systems with this one's name.</param>
-    internal async Task<List<SessionInfo>?> ListSessionsAsync(string name, string? prefix = null)
+    internal async Task<List<SessionInfo>> ListSessionsAsync(string name, string? prefix = null)
     {
-        try
-        {
-            prefix ??= $"{_system.Provider.DefaultAddress.Protocol}://{_system.Name}@";
-            return LockFormat.DecodeSessions(await AskAsync(new StreamQuery(LockFormat.EncodeQuery(name, prefix))).ConfigureAwait(false));
-        }
-        catch (QueryFailedException e) when (e.Answer.Reason.Contains("does not implement Query", StringComparison.Ordinal))
-        {
-            return null;
-        }
+        prefix ??= $"{_system.Provider.DefaultAddress.Protocol}://{_system.Name}@";
+        return LockFormat.DecodeSessions(await AskAsync(new StreamQuery(LockFormat.EncodeQuery(name, prefix))).ConfigureAwait(false));
     }
 
     /// <summary>Ends a session that certainly nobody relies on, and returns how many locks that has freed.</summary>

@@ -9,9 +9,7 @@ internal sealed record RoleChanged : IFeatureInput;
 internal sealed record MembershipChanged : IFeatureInput;
 
 /// <summary>A follower has answered this leader for the first time, or from another process than before.</summary>
-/// <param name="Peer">The follower.</param>
-/// <param name="IsOld">It runs release 0.2.0 or earlier.</param>
-internal sealed record PeerSeen(NodeId Peer, bool IsOld) : IFeatureInput;
+internal sealed record PeerSeen(NodeId Peer) : IFeatureInput;
 
 /// <summary>The batch has been appended to this member's log.</summary>
 internal sealed record EntriesLogged(EntryBatch Batch) : IFeatureInput;

@@ -31,7 +31,7 @@ internal static class FeatureRegistry
         new(Node: [m => new ReplayCheck(m), m => new Checkpoints(m)]),
         new(Node: [m => new FinalizerLink(m)], Decode: DeploymentBody.Decode),
         new(Node: [m => new OwnMigration(m), m => new MigrationRound(m)], Decode: MigrationMessages.Decode),
-        new(Node: [m => new VersionRaising(m), m => new LeaderRelease(m)], Decode: VersionMessages.Decode),
+        new(Node: [m => new VersionRaising(m), m => new MissingRules(m)], Decode: VersionMessages.Decode),
         new(Node: [m => new TimerRetries(m), m => new TimerFiring(m)], Tables: [() => new TimerTable()], Decode: RetryMessages.Decode),
         new(Node: [_ => new KeyLimit()], Tables: [() => new IdempotencyTable()]),
         new(Node: [m => new HoldChecks(m)], Tables: [() => new ReaderTable()], Decode: HoldMessages.Decode),

@@ -36,7 +36,7 @@ public sealed class TypedApplicationSpec
                     Assert.Equal((item, count), (item, await stream.QueryAsync(new CountOf(item))));
                 }
 
-                // Only the new format can hold this state, and it is used once the leader has heard from every member.
+                // Only the new format can hold this state.
                 await Poll.UntilAsync(() => stream.Stream.TakeSnapshotAsync(), answer => answer is SnapshotCompleted);
             }
 
@@ -54,7 +54,7 @@ public sealed class TypedApplicationSpec
         IActorRef client = system.ActorOf(StreamClient.Props<IStockCommand>(
             system, new() { Stream = stream.Stream.Id, Members = [cluster.Address(1)], Timeout = Poll.Limit }));
 
-        // The old format cannot carry half a surrogate pair.
+        // Akka's JSON could not carry half a surrogate pair.
         Assert.Equal(2, await client.Ask<int>(new Change("\ud800", 2)));
         Assert.Equal(2, await client.Ask<int>(new StreamQuery(new CountOf("\ud800"))));
         Assert.True(await stream.ProposeAsync(new Discontinue("\ud800")));

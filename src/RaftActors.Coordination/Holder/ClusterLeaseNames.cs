@@ -7,7 +7,7 @@ namespace RaftActors.Coordination.Holder;
 /// <summary>How Akka.Cluster.Tools and Akka.Cluster.Sharding name their leases, and how those with one name are told apart.</summary>
 /// <remarks>
 /// Akka's names lack the role, and join a shard's type and ID with a hyphen, which both may contain. What is missing becomes the lease's
-/// <see cref="Table.LockTerms.Scope"/>, not a part of its name: a node of release 0.3.0 holds the whole name, and so excludes every scope.
+/// <see cref="Table.LockTerms.Scope"/>, not a part of its name: a holder without a scope has the whole name, and excludes every scope.
 /// </remarks>
 internal static class ClusterLeaseNames
 {

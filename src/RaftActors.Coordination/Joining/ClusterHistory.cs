@@ -18,7 +18,7 @@ internal sealed class ClusterHistory(RaftLocks locks, UniqueAddress own)
     private static readonly TimeSpan ReadEvery = TimeSpan.FromSeconds(2);
 
     private readonly string _founded = $"founded {own.Address.System} ";
-    private Task<List<SessionInfo>?[]?>? _reading;
+    private Task<List<SessionInfo>[]?>? _reading;
     private TimeSpan _readAt;
 
     // The log index of the latest founding that this node knows; null before the first answer.
@@ -58,7 +58,7 @@ internal sealed class ClusterHistory(RaftLocks locks, UniqueAddress own)
 
     private static string Text(string subject, UniqueAddress member) => subject + member.Uid.ToString(CultureInfo.InvariantCulture);
 
-    private Task<List<SessionInfo>?> ReadAsync(string subject) => locks.ListSessionsAsync(name: "", subject);
+    private Task<List<SessionInfo>> ReadAsync(string subject) => locks.ListSessionsAsync(name: "", subject);
 
     private async Task<int[]> WriteAsync(string subject, UniqueAddress member)
     {

@@ -15,14 +15,11 @@ internal sealed class ClusterSurvey(ExtendedActorSystem system, RaftLocks locks,
 
     private readonly PeerProbe _probe = new(system, over => Task.Delay(TimeSpan.FromSeconds(2), over));
     private readonly Dictionary<Address, (Presence Last, Task<Presence> Next)> _probes = [];
-    private Task<List<SessionInfo>?>? _query;
+    private Task<List<SessionInfo>>? _query;
     private Dictionary<Guid, Session> _sessions = [];
 
     /// <summary>Since when a quorum of the voters has answered every query; null if the last one failed.</summary>
     public TimeSpan? AnsweredSince { get; private set; }
-
-    /// <summary>The voters run a release before 0.6.0, which lists no sessions.</summary>
-    public bool AreVotersTooOld { get; private set; }
 
     /// <summary>The owners of all sessions. After a restore, they may be nodes of the cluster that the backup came from.</summary>
     public IEnumerable<Address> Listed => _sessions.Values.Select(session => session.Owner);
@@ -44,8 +41,8 @@ internal sealed class ClusterSurvey(ExtendedActorSystem system, RaftLocks locks,
 
         if (_query is { Exception: null, IsCanceled: false, Result: var answer })
         {
-            (AnsweredSince, AreVotersTooOld) = (AnsweredSince ?? now, answer is null);
-            _sessions = (answer ?? []).Select(Track).OfType<Session>().ToDictionary(session => session.Info.Id);
+            AnsweredSince ??= now;
+            _sessions = answer.Select(Track).OfType<Session>().ToDictionary(session => session.Info.Id);
         }
         else
         {

@@ -24,7 +24,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     private static readonly TimeSpan JoinLasts = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WarnEvery = TimeSpan.FromSeconds(30);
 
-    // Members with an earlier release do not take the lock. So a free lock is left alone while a node is silent, and for longer while
+    // The members of a cluster may not have taken the lock yet. So a free lock is left alone while a node is silent, and for longer while
     // one is in another cluster.
     private static readonly TimeSpan WaitForSilentNodes = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WaitForOtherCluster = TimeSpan.FromSeconds(10);
@@ -124,7 +124,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
             return;
         }
 
-        Ask(Name, Doubted);
+        AskAmIMember(Doubted);
         Standing standing = _hasQuorum ? new Standing(IsConfirmed: true) : LookAround();
         _node.Standing = standing with { Unreachable = [.. _state.Unreachable.Where(ClusterStates.Stays).Select(m => m.Address)] };
         _isConfirmed |= standing.IsConfirmed;
@@ -166,10 +166,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         if (IsMember)
         {
             IEnumerable<Address> holder = contacts.Union(_isConfirmed ? [] : _state.Reachable()).Where(node => node == _survey.Holder);
-            Ask(Name, voters.Intersect(members.Union(_survey.Live)).Union(holder));
-
-            // A voter with 0.5.0 has only this actor.
-            Ask(ResolverActor.Name, voters.Intersect(members));
+            AskAmIMember(voters.Intersect(members.Union(_survey.Live)).Union(holder));
             if (_objections.Latest(Now) is { } objector)
             {
                 return new Standing(IsConfirmed: false, $"it is in a stray cluster, beside that of {objector}, and will shut down");
@@ -225,11 +222,9 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
             _lock.TryAcquire();
         }
 
-        // Voters that cannot name the holder must not keep the other members of its cluster waiting.
-        return new Standing(IsConfirmed: IsMember && hasWaited && _survey.AreVotersTooOld, _survey switch
+        return new Standing(IsConfirmed: false, _survey switch
         {
             { AnsweredSince: null } => "no quorum of the voters answers",
-            { AreVotersTooOld: true } => "the voters cannot name the cluster's members before they are upgraded to 0.6.0",
             { Holder: { } holder } when holder != Own => $"it waits until {holder} answers, or its cluster lock expires",
             _ => "it waits for the cluster lock",
         });
@@ -238,11 +233,11 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     private Address[] Outside(IEnumerable<Address> nodes) =>
         [.. nodes.Where(node => node != Own && node.System == Own.System && node.Protocol == Own.Protocol).Except(_state.Reachable())];
 
-    private void Ask(string actor, IEnumerable<Address> nodes)
+    private void AskAmIMember(IEnumerable<Address> nodes)
     {
         foreach (Address node in nodes)
         {
-            Context.ActorSelection(new RootActorPath(node) / "system" / actor).Tell(new ResolverMessage.AmIMember(Uid).Encode(), Self);
+            Context.ActorSelection(new RootActorPath(node) / "system" / Name).Tell(new ResolverMessage.AmIMember(Uid).Encode(), Self);
         }
     }
 

@@ -47,7 +47,7 @@ internal sealed class Predecessor(RaftLocks locks, string lockName, ILoggingAdap
     private async Task TakeOverAsync()
     {
         // The expiry has no effect if the predecessor's last renewal commits after the query.
-        while ((await locks.ListSessionsAsync(lockName).ConfigureAwait(false))?.Find(session => session.IsHolder) is { } dead)
+        while ((await locks.ListSessionsAsync(lockName).ConfigureAwait(false)).Find(session => session.IsHolder) is { } dead)
         {
             if (await locks.ExpireAsync(dead).ConfigureAwait(false) is > 0 and int count)
             {

@@ -14,7 +14,7 @@ namespace RaftActors.Coordination.Table;
 /// PassOver       3, session 16, index of the last renewal 8
 /// its result     turns lost 4
 /// WakeUp         session 16, list of turns (8 each); a message, which is not stored
-/// the query      1, name of a lock, prefix of owners; since 0.6.0, under any version
+/// the query      1, name of a lock, prefix of owners; under any version
 /// its answer     list of (session 16, owner, index of the last renewal 8, holds that lock 1)
 /// </code>
 /// Version 1 of the state machine adds kind 3 and the optional parts in brackets.

@@ -82,8 +82,8 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
 
     /// <summary>
     /// Proposes a portable write (cheap, with the same result on every version of SQLite) straight to the log. It carries the hash of the
-    /// schema on which it was classified, so that members refuse it on any other. The hash is left out while a member may run release
-    /// 0.6.0, which would ignore it and apply what the others refuse.
+    /// schema on which it was classified, so that members refuse it on any other. The hash is left out while version 1 of the
+    /// commands is in effect, which has none.
     /// </summary>
     private ValueTask<Outcome> SendAsync(ulong schema, UInt128 seed) =>
         client.WriteAsync(client.HasCurrentVersion ? write with { FollowsSqlite = true, Schema = schema, Seed = seed } : write, call);

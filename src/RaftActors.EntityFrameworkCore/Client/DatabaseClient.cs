@@ -78,7 +78,7 @@ internal sealed class DatabaseClient
     public bool HasAnswered { get; private set; }
 
     /// <summary>
-    /// True if no member can run release 0.6.0 any more, so that writes may use <see cref="RaftDatabase.CurrentVersion"/> of the commands.
+    /// True if <see cref="RaftDatabase.CurrentVersion"/> of the commands is in effect. Data of release 0.6.0 opens at version 1.
     /// </summary>
     public bool HasCurrentVersion => Link.Status.EffectiveVersion >= RaftDatabase.CurrentVersion;
 
@@ -86,8 +86,7 @@ internal sealed class DatabaseClient
     public bool AllowsSeeds => Link.Status.AllowsSeeds;
 
     /// <summary>
-    /// The size limit of one write, in bytes. While a member may run release 0.6.0, which cannot take a write in parts, it is the size of
-    /// one log entry.
+    /// The size limit of one write, in bytes. Under version 1 of the commands, which has no parts, it is the size of one log entry.
     /// </summary>
     public int MaxWriteBytes => HasCurrentVersion ? PartFormat.MaxBytes : Link.Settings.MaxEntrySize;
 
@@ -171,7 +170,7 @@ internal sealed class DatabaseClient
 
     /// <summary>
     /// True if a write is too large for one log entry, and so has to be sent as a commit in parts. A cheap upper bound spares most writes
-    /// the exact count. Always false while a member may run release 0.6.0, which cannot take parts.
+    /// the exact count. Always false under version 1 of the commands, which has no parts.
     /// </summary>
     /// <exception cref="ProposalFailedException">It exceeds <see cref="MaxWriteBytes"/>.</exception>
     public bool NeedsParts(WriteRequest write)

@@ -44,7 +44,7 @@ internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
                     rows.Add(reader.Row!);
                 }
 
-                // Members compare their results, and those of release 0.6.0 have no types.
+                // Members compare their results, and those under version 1 of the commands have no types.
                 string?[]? types = reader is StateReader { FollowsSqlite: false } ? null : reader.DeclaredTypes;
                 sets.Add(new(reader.Columns!, [.. rows]) { DeclaredTypes = types });
             }

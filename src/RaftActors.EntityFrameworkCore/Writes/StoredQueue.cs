@@ -87,7 +87,7 @@ internal sealed class StoredQueue : IWriteBuffer
 
     /// <summary>
     /// While version 1 of the commands is in effect, removes the shared turn (the place of the blocked writes outside of transactions) if
-    /// it is alone in the write lock's queue. Members of release 0.6.0 do that, and may apply the same log. Called after each command.
+    /// it is alone in the write lock's queue. Entries of that version have to replay so. Called after each command.
     /// </summary>
     public void DropLoneSharedTurnUnderVersion1()
     {

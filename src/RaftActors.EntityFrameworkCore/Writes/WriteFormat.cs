@@ -4,7 +4,7 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.EntityFrameworkCore.Writes;
 
 /// <summary>
-/// Encodes and decodes a <see cref="WriteRequest"/> for the log. Release 0.6.0 ignores the flags from 8 on, and all that follows the steps.
+/// Encodes and decodes a <see cref="WriteRequest"/> for the log. Version 1 of the commands has no flags from 8 on, and ends with the steps.
 /// Seeds are written only from typed format 3 on.
 /// </summary>
 internal static class WriteFormat

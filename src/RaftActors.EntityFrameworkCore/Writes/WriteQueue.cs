@@ -95,7 +95,7 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
 
     /// <summary>
     /// Returns the queue without the shared turn (the place of the blocked writes outside of transactions) if that is its only one. This is
-    /// the rule of release 0.6.0, which keeps the shared turn only beside that of a node. Blocked writes can then starve: a busy node joins
+    /// the rule of version 1, which keeps the shared turn only beside that of a node. Blocked writes can then starve: a busy node joins
     /// the empty queue again before they arrive.
     /// </summary>
     public WriteQueue WithoutLoneSharedTurn() => Turns is [{ Ticket: Turn.Shared }] ? this with { Turns = [] } : this;

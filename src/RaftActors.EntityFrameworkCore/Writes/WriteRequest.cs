@@ -61,8 +61,8 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
 
     /// <summary>
     /// For a write that goes straight to the log: the hash of the schema on which its node has found it to be cheap, and to have the same
-    /// result on every version of SQLite. Members run it only on that schema. Null for any other write, and while a member may run release
-    /// 0.6.0.
+    /// result on every version of SQLite. Members run it only on that schema. Null for any other write, and under version 1 of the
+    /// commands.
     /// </summary>
     public ulong? Schema { get; init; }
 

@@ -5,7 +5,7 @@ namespace RaftActors.Features.Answers;
 /// <summary>A leader's entry that says how far callers may be answered. It changes no state.</summary>
 /// <remarks>
 /// The data of a no-op that is alone in its batch, extend-only: four zero bytes (no stream identity), 0x41, the index 8 (little-endian),
-/// and 1 if it is binding. Releases up to 0.5.0 ignore it.
+/// and 1 if it is binding.
 /// </remarks>
 /// <param name="Applied">How far the leader had applied. Once this entry is committed, any member may answer up to there.</param>
 /// <param name="IsBinding">The leader promises to answer nothing after that index until another such entry is committed.</param>

@@ -12,7 +12,7 @@ namespace RaftActors.Features.Commands;
 /// </summary>
 /// <remarks>
 /// Clients always encode the current typed format with their own names. The member that takes a command from a client has it converted
-/// while the stream has a member of release 0.2.0, and while a deployment is not finalized, because an earlier build may lead.
+/// while a deployment is not finalized, because an earlier build may lead.
 /// </remarks>
 internal sealed class CommandAdmission(FeatureContext member)
 {
@@ -34,10 +34,8 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// </summary>
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
 
-    /// <summary>
-    /// The feature that finds out whether the leader runs release 0.2.0 or earlier, for which a follower has to convert commands.
-    /// </summary>
-    private readonly LeaderRelease _leader = member.Get<LeaderRelease>();
+    /// <summary>The feature that tells the leader when a follower lacks the rules, and so cannot convert commands.</summary>
+    private readonly MissingRules _missing = member.Get<MissingRules>();
 
     /// <summary>The feature that migrates the members' state to a new version, during which all commands wait.</summary>
     private readonly MigrationRound _migration = member.Get<MigrationRound>();
@@ -60,14 +58,13 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// <summary>
     /// The rules (format, version and finalized types) that say into which form commands are rewritten, so that every member can read them
     /// during a deployment: normally <see cref="Rules"/>. A follower that does not have its stream's rules yet, as while a tenant is
-    /// founded, takes the cluster's if its leader runs release 0.3.0 or later. It cannot leave the conversion to that leader, whose build
-    /// may be too old to read the command.
+    /// founded, takes the cluster's. It cannot leave the conversion to its leader, whose build may be too old to read the command.
     /// </summary>
     public LogRules RulesForConversion
     {
         get
         {
-            bool lacksRules = Rules.Format == 0 && !member.Leads && _leader.IsCurrent;
+            bool lacksRules = Rules.Format == 0 && !member.Leads;
             return lacksRules && member.Build.RulesInCluster is { Format: > 0 } ofCluster ? ofCluster : Rules;
         }
     }
@@ -80,8 +77,7 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// build, or wait. Called at the start of each flush (the handling of one batch of proposals), before the methods for single commands.
     /// </summary>
     /// <param name="conditions">The member's current conditions, which the other methods then use.</param>
-    /// <param name="heardAt">Returns when a peer was last heard from.</param>
-    public Intake Begin(Conditions conditions, Func<NodeId, TimeSpan> heardAt)
+    public Intake Begin(Conditions conditions)
     {
         member.Conditions = conditions;
         if (AwaitsMigration || AwaitsFirstRules(conditions))
@@ -99,7 +95,7 @@ internal sealed class CommandAdmission(FeatureContext member)
             return member.Leads ? Intake.Pass : Intake.Convert;
         }
 
-        return DecideWithoutRules(heardAt);
+        return member.Leads ? LeadWithoutFormat() : FollowWithoutFormat();
     }
 
     /// <summary>
@@ -203,7 +199,7 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// </summary>
     public bool TrustsPeers(Func<NodeId, TimeSpan> heardAt)
     {
-        if (Rules.Schema.IsEmpty || _leader.WasAsked)
+        if (Rules.Schema.IsEmpty || _missing.IsReported)
         {
             return false;
         }
@@ -243,21 +239,34 @@ internal sealed class CommandAdmission(FeatureContext member)
     }
 
     /// <summary>
-    /// Decides about typed commands while the log names no typed format, so that a member may run release 0.2.0. They wait while this
-    /// member's snapshot, which may have the rules, is being loaded, or while a follower does not know its leader's release yet. Otherwise
-    /// they are converted here, or passed on to a leader that converts them itself.
+    /// Decides about typed commands on a leader whose log names no typed format, as with data of release 0.2.0. They wait until the log has
+    /// the first format. A leader whose state machine has stopped lets them pass, so that they are refused.
     /// </summary>
-    private Intake DecideWithoutRules(Func<NodeId, TimeSpan> heardAt)
+    private Intake LeadWithoutFormat()
+    {
+        if (member.Failure is not null)
+        {
+            return Intake.Pass;
+        }
+
+        _versions.AppendFirstFormat();
+        return Intake.Wait;
+    }
+
+    /// <summary>
+    /// Decides about typed commands on a follower that knows no typed format. They wait while its snapshot, which may have the rules, is
+    /// being loaded, and until the leader knows that it lacks them. Then the leader converts them, unless this member knows the cluster's
+    /// rules.
+    /// </summary>
+    private Intake FollowWithoutFormat()
     {
         bool isLoading = member.Failure is null && member.Raft.AppliedIndex < member.Raft.LogBase.Index;
-        if (isLoading || (!member.Leads && _leader.AwaitSign(heardAt(member.Raft.Leader))))
+        if (isLoading || _missing.AwaitsLeader())
         {
             return Intake.Wait;
         }
 
-        // A current leader converts commands itself, unless this follower knows the cluster's rules.
-        bool leaderConverts = !member.Leads && _leader.IsCurrent && RulesForConversion.Format == 0;
-        return leaderConverts ? Intake.Pass : Intake.Convert;
+        return RulesForConversion.Format == 0 ? Intake.Pass : Intake.Convert;
     }
 
     /// <summary>

@@ -16,7 +16,7 @@ namespace RaftActors.Features.Commands;
 /// says that the idempotency keys, and flag 2 that the timers, have reached their limit. From typed format 3 on, flag 128 says that the
 /// stamp ends with a random seed 16. Then: <see cref="EnvelopeKind"/> 1, number 8, length of the key 2, key in UTF-8.
 /// Limits and retention are in the entry so that members with different settings apply it alike.
-/// Since 0.4.0 a proposal with an idempotency key may come with a stamp of its client (<see cref="Dated"/>), which the leader replaces.
+/// A proposal with an idempotency key may come with a stamp of its client (<see cref="Dated"/>), which the leader replaces.
 /// </remarks>
 /// <param name="Time">The stamp's time in UTC ticks; null without a stamp.</param>
 /// <param name="Flags">The stamp's flags, such as <see cref="KeysFull"/>; 0 without a stamp.</param>
@@ -39,7 +39,7 @@ internal readonly record struct CommandEnvelope(
 
     /// <summary>
     /// The flag in a stamp which says that the leader's types are not the finalized ones, because a new build is being deployed. The
-    /// command's events are then also kept as that build emits them. Releases up to 0.4.0 neither set nor read it.
+    /// command's events are then also kept as that build emits them.
     /// </summary>
     public const byte Unfinalized = 4;
 
@@ -79,8 +79,7 @@ internal readonly record struct CommandEnvelope(
 
     /// <summary>
     /// The proposal that makes members remove their expired idempotency keys: a key without a command. The leader stamps it with
-    /// <see cref="KeysFull"/>, so that members of every release do nothing else with it. A leader of release 0.4.0 would not, so it is
-    /// never forwarded.
+    /// <see cref="KeysFull"/>, so that members do nothing else with it. Only the leader proposes it.
     /// </summary>
     public static ReadOnlyMemory<byte> KeyExpiry { get; } = Wrap(EnvelopeKind.Idempotent, 0, "\0expire", []);
 
@@ -107,7 +106,6 @@ internal readonly record struct CommandEnvelope(
     /// <summary>
     /// Puts the date of its first attempt in front of a command with an idempotency key, in the form of a stamp. A leader accepts it only
     /// while it would still know the key of any earlier attempt, so that not even a copy that arrives hours later is applied again.
-    /// Releases up to 0.3.0 refuse it.
     /// </summary>
     public static byte[] Dated(ReadOnlySpan<byte> keyed, DateTimeOffset date) => Stamp(keyed, date.UtcTicks, 0, TimeSpan.Zero);
 

@@ -45,7 +45,7 @@ internal sealed class ComparisonWatch : Feature
                 _cause = $"it cannot be hashed: {failed.Reason}";
                 break;
             case ReplicaEnvelope { Message: HashVerdict verdict }:
-                _cost = verdict.Cost > _cost ? verdict.Cost.Value : _cost;
+                _cost = verdict.Cost > _cost ? verdict.Cost : _cost;
                 if (verdict.Agreement == Agreement.Unknown)
                 {
                     _cause = verdict.Hashes.Length > 0 ? verdict.Hashes : null;
@@ -97,16 +97,13 @@ internal sealed class ComparisonWatch : Feature
         {
             Show("this member's state is not being checked for divergence, because " + (_cause ?? (_isPolled
                 ? "no majority of the voters has a hash that it can be compared with. They may run another release of RaftActors"
-                : _member.Leads ? "no other member with a state answers, or runs a release that compares states. Look at member "
+                : _member.Leads ? "no other member with a state answers. Look at member "
                     + string.Join(" and ", _member.Peers.WithState.Where(id => id != _member.Self))
                 : "the leader asks for no hash. It may reach no other member with a state, run another build, or have "
                     + "state-check-interval = 0")));
         }
 
-        if (_isPolled || ReplayCheck.LeaderReadsRequests(_member))
-        {
-            _member.Peers.Send(raft.Leader, HashReport.Request);
-        }
+        _member.Peers.Send(raft.Leader, HashReport.Request);
     }
 
     private void Show(string? why)

@@ -12,7 +12,7 @@ internal enum Agreement
     /// <summary>The states differ, and no majority agrees.</summary>
     Disputed = 14,
 
-    /// <summary>Its hash cannot be compared with that of a majority. Release 0.4.0 ignores this.</summary>
+    /// <summary>Its hash cannot be compared with that of a majority.</summary>
     Unknown = 18,
 
     /// <summary>Its outcomes differ from those of the same code, so no rollback would help. No health has this number.</summary>
@@ -28,10 +28,10 @@ internal sealed record HashPoll(LogIndex Index) : ReplicaMessage
     public override MessageFields Encode() => new(5, [Index.Value]);
 }
 
-/// <summary>The basis identifies what was hashed and how. Up to release 0.4.0, it identifies the binaries.</summary>
+/// <summary>The basis identifies what was hashed and how.</summary>
 internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSpan Cost) : ReplicaMessage
 {
-    /// <summary>Asks the leader for a comparison. One of release 0.4.0 has no round for this index, and ignores it.</summary>
+    /// <summary>Asks the leader for a comparison.</summary>
     public static HashReport Request { get; } = new(LogIndex.Zero, 0, 0, TimeSpan.Zero);
 
     /// <summary>The member's hash comes from a replay that has proved unreliable, so it confirms and outvotes nobody.</summary>
@@ -39,14 +39,14 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
 
     /// <summary>
     /// The member serves nothing until a majority agrees with it, because it was outvoted before or has just restarted with new code. So it
-    /// disputes no state that is served. Never from releases up to 0.7.0.
+    /// disputes no state that is served. Never from release 0.7.0.
     /// </summary>
     public bool Yields { get; init; }
 
-    /// <summary>A hash of the simple name of the state machine's class; 0 from release 0.4.0.</summary>
+    /// <summary>A hash of the simple name of the state machine's class.</summary>
     public uint Class { get; init; }
 
-    /// <summary>Identifies the binaries and the runtime; 0 from release 0.4.0.</summary>
+    /// <summary>Identifies the binaries and the runtime.</summary>
     public ulong Code { get; init; }
 
     /// <summary>
@@ -61,8 +61,7 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
     public bool IsOfOutcomes { get; init; }
 
     /// <summary>
-    /// The member's version of SQLite and, after a space, any other that had written its store. Empty unless the state is in SQLite, and
-    /// from releases up to 0.6.0.
+    /// The member's version of SQLite and, after a space, any other that had written its store. Empty unless the state is in SQLite.
     /// </summary>
     public string SqliteVersions { get; init; } = string.Empty;
 
@@ -89,8 +88,8 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
 /// <summary>From the leader, about the member that reported this hash.</summary>
 internal sealed record HashVerdict(LogIndex Index, ulong Hash, Agreement Agreement, string Hashes) : ReplicaMessage
 {
-    /// <summary>That of the slowest member, which spaces the comparisons. Null from release 0.4.0, which counts members in doubt.</summary>
-    public TimeSpan? Cost { get; init; }
+    /// <summary>That of the slowest member, which spaces the comparisons.</summary>
+    public TimeSpan Cost { get; init; }
 
     /// <summary>The hashes differ, and more than one version of SQLite has written the states.</summary>
     public bool HasMixedSqlite { get; init; }
@@ -98,8 +97,7 @@ internal sealed record HashVerdict(LogIndex Index, ulong Hash, Agreement Agreeme
     public override MessageFields Encode()
     {
         long[] flags = HasMixedSqlite ? [1] : [];
-        long[] added = Cost is { } cost ? [cost.Ticks, .. flags] : [];
-        return new(7, [Index.Value, (long)Hash, (long)Agreement, .. added], Hashes);
+        return new(7, [Index.Value, (long)Hash, (long)Agreement, Cost.Ticks, .. flags], Hashes);
     }
 }
 
@@ -120,11 +118,12 @@ internal static class HashMessages
                 Yields = n.Length > 10 && n[10] == 1,
                 SqliteVersions = fields.Text,
             },
-        (7, [>= 0, _, _, ..] n) => new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text)
-        {
-            Cost = n is [_, _, _, >= 0 and <= TimeSpan.TicksPerDay and var cost, ..] ? TimeSpan.FromTicks(cost) : null,
-            HasMixedSqlite = n is [_, _, _, _, 1, ..],
-        },
+        (7, [>= 0, _, _, >= 0 and <= TimeSpan.TicksPerDay, ..] n) =>
+            new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text)
+            {
+                Cost = TimeSpan.FromTicks(n[3]),
+                HasMixedSqlite = n is [_, _, _, _, 1, ..],
+            },
         _ => null,
     };
 }

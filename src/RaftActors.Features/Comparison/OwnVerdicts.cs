@@ -240,7 +240,7 @@ internal sealed class OwnVerdicts : Feature
         _judged = verdict.Index;
         switch (verdict.Agreement)
         {
-            case Agreement.Agrees when HasMissedCheckpoint && (verdict.Cost is null || _replaysAgain):
+            case Agreement.Agrees when HasMissedCheckpoint && _replaysAgain:
             case not Agreement.Agrees when HasMissedCheckpoint:
             case var _ when Doubts(own) && !HasMissedCheckpoint:
                 break;

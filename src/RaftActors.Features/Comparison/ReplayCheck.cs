@@ -6,7 +6,7 @@ namespace RaftActors.Features.Comparison;
 /// After a restart, keeps a state in memory unready and unsaved until the replay has reached the stored checkpoint, and has been compared
 /// with the other members for the entries after it. So a rollout stops at the first node, and no snapshot holds a changed history.
 /// </summary>
-/// <remarks>A comparison that does not come, as under a leader of release 0.4.0, is given up after a few election timeouts.</remarks>
+/// <remarks>A comparison that does not come is given up after a few election timeouts.</remarks>
 internal sealed class ReplayCheck : Feature
 {
     // In election timeouts.
@@ -44,8 +44,8 @@ internal sealed class ReplayCheck : Feature
 
     private bool HasOtherVoter => _member.Peers.WithState.Any(id => id != _member.Self && _member.Raft.Membership.IsVoter(id));
 
-    /// <summary>Release 0.2.0 would log a request as a bad frame. No rules are appended while a member runs it.</summary>
-    public static bool LeaderReadsRequests(FeatureContext member) => member.Rules.AtEnd is { Format: > 0 } or { Version: > 0 };
+    /// <summary>Without a checkpoint, a replay is compared only in a stream that is typed or has a version.</summary>
+    private bool HasRules => _member.Rules.AtEnd is { Format: > 0 } or { Version: > 0 };
 
     public void OnPolled(LogIndex index) => _polled ??= index;
 
@@ -70,7 +70,7 @@ internal sealed class ReplayCheck : Feature
         _awaitsVerdict = stored is null or { Finding: Finding.Reached or Finding.Disputed } && _member.Machine.IsComparable
             && _member.Options.StateCheckInterval > TimeSpan.Zero && _member.Raft.LastEntry.Index > LogIndex.Zero && HasOtherVoter
             && _member.Peers.WithState.Contains(_member.Self)
-            && (_expected is not null || (LeaderReadsRequests(_member) && !_member.Conditions.IsOnDisk));
+            && (_expected is not null || (HasRules && !_member.Conditions.IsOnDisk));
         if (stored is { Finding: Finding.Reached or Finding.NotReached })
         {
             _member.AskMachine(new ExpectCheckpoint(stored, IsCompared: _awaitsVerdict));

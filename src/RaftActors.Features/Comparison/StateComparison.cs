@@ -97,7 +97,7 @@ internal sealed class StateComparison : Feature
         }
 
         _waiting.Add(from);
-        if (_member.Peers.IsCurrent(from))
+        if (_member.Peers.HasAnswered(from))
         {
             Begin();
         }
@@ -152,7 +152,7 @@ internal sealed class StateComparison : Feature
 
     private void Begin()
     {
-        NodeId[] asked = [.. _member.Peers.WithState.Where(_member.Peers.IsCurrent)];
+        NodeId[] asked = [.. _member.Peers.WithState.Where(_member.Peers.HasAnswered)];
         if (asked.Length < 2)
         {
             return;
@@ -223,7 +223,7 @@ internal sealed class StateComparison : Feature
         if (!reports.Values.DistinctBy(r => r.Hash).Skip(1).Any())
         {
             // A member that has answered the leader since the round began is still to be compared.
-            bool hasAll = _member.Peers.WithState.Where(_member.Peers.IsCurrent).All(reports.ContainsKey);
+            bool hasAll = _member.Peers.WithState.Where(_member.Peers.HasAnswered).All(reports.ContainsKey);
             (_attemptsLeft, _hasLoggedBuilds) = (hasAll ? 0 : MaxAttempts, false);
         }
         else if (round.Told.Any(told => told.Item2 == Agreement.Unknown) && !_hasLoggedBuilds)
@@ -255,8 +255,7 @@ internal sealed class StateComparison : Feature
         public string Hashes => string.Join(", ", Poll.Reports.Select(r => $"member {r.Key} has {r.Value.Hash:x16}{SqliteOf(r.Value)}"));
 
         /// <summary>
-        /// False if a member names no version. That one runs release 0.6.0, which may have dropped a commit, so its state must not replace
-        /// another without an operator.
+        /// False if a member names no version. Nothing is known about the cause then, so no state may replace another without an operator.
         /// </summary>
         public bool HasMixedSqlite => Poll.Reports.Values.All(static report => report.SqliteVersions.Length > 0)
             && Poll.Reports.Values.SelectMany(VersionsOf).Distinct().Skip(1).Any();

@@ -26,9 +26,8 @@ internal enum Finding : byte
 /// <remarks>
 /// Little-endian, extend-only: version 1, finding 1, a costly checkpoint 1, of a replay 1, incarnation 8, index 8, length of the
 /// text 4, text in UTF-8; optionally the revision 4; after that, optionally a checkpoint: term 8, code 8, the number of witnesses 1,
-/// basis 8 and hash 8 of each, and the runtime in UTF-8 after its length as a varint. With a checkpoint the incarnation is inverted, so
-/// that release 0.4.0 takes the record for another member's. It is stored as a snapshot block under a persistence id of its own, which
-/// releases before that never ask for.
+/// basis 8 and hash 8 of each, and the runtime in UTF-8 after its length as a varint. With a checkpoint the incarnation is inverted. It
+/// is stored as a snapshot block under a persistence id of its own.
 /// </remarks>
 /// <param name="Incarnation">The member's. A verdict that was left behind says nothing about a later member with the same id.</param>
 /// <param name="Index">Where the state was hashed.</param>

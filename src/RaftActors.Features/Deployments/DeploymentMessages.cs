@@ -18,7 +18,7 @@ internal abstract record DeploymentMessage(long Origin, long Round) : ReplicaMes
 internal sealed record DeploymentPoll(long Origin, long Round, bool IsReleased, string WaitsFor, ImmutableArray<string> Asked)
     : DeploymentMessage(Origin, Round)
 {
-    // Release 0.3.0 takes it for a VersionPoll, where it would log a new kind as a bad frame.
+    // It has the kind of a VersionPoll, and more numbers.
     public override MessageFields Encode() => new(1, [Round, Origin, IsReleased ? 1 : 0], DeploymentBody.Encode(this));
 }
 

@@ -28,7 +28,7 @@ internal sealed class DeploymentVerdict
         _blockers.InsertRange(0, _silent.Select(silent => $"node {silent.Key} does not answer for stream {silent.Value} "
             + (_nodes.Any(node => node.Id == silent.Key)
                 ? "(it is running, but has not started that stream)"
-                : "(it is down or starting, lacks a stream that its peers declare, or runs RaftActors 0.3.0 or earlier)")));
+                : "(it is down or starting, or lacks a stream that its peers declare)")));
         if (_nodes.DistinctBy(node => node.Format).Count() > 1)
         {
             _blocking.UnionWith(_nodes.Where(node => node.Format < _nodes.Max(other => other.Format)).Select(node => node.Id));

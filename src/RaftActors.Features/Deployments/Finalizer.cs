@@ -128,12 +128,12 @@ internal sealed class Finalizer : EffectQueue
     {
         var nodes = _survey.Members
             .SelectMany(own => own.Membership.Members.Concat(own.Membership.Outgoing).Select(member =>
-                (Name: $"{member.Id} {member.Address}", Via: own, member.Id, MayBeOld: own.Unconfirmed.Contains(member.Id))))
+                (Name: $"{member.Id} {member.Address}", Via: own, member.Id)))
             .GroupBy(route => route.Name, StringComparer.Ordinal)
             .Where(node => !poll.Asked.Contains(node.Key))
             .ToArray();
         ImmutableArray<string> asked = [.. poll.Asked, .. nodes.Select(node => node.Key)];
-        foreach (var routes in nodes.Where(node => !node.Any(route => route.MayBeOld)).Select(node => node.ToArray()))
+        foreach (var routes in nodes.Select(node => node.ToArray()))
         {
             // In turn, because the other node may not run every stream that it should.
             var route = routes[(ulong)poll.Round % (ulong)routes.Length];

@@ -21,7 +21,7 @@ internal sealed record DeploymentReceived(NodeMember Via, NodeId From, Deploymen
 /// <summary>Send the message through a member of this node to another member of its stream.</summary>
 internal sealed record SendVia(NodeMember Via, NodeId To, DeploymentMessage Message) : FeatureEffect
 {
-    /// <summary>Term 0 has no leader, and release 0.3.0 ignores a poll that does not come from its leader.</summary>
+    /// <summary>A finalizer speaks for its node, and so in no term.</summary>
     public ReplicaEnvelope Envelope => new(Via.Self, Term.Zero, Message);
 }
 

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace RaftActors.Features.Deployments;
 
 /// <summary>What the <see cref="Finalizer"/> may read about its node.</summary>
@@ -17,9 +15,6 @@ internal sealed record NodeMember(StreamId Stream, NodeId Self, FeatureOptions O
 {
     /// <summary>Empty while the member is not running, or has been removed.</summary>
     public StreamMembership Membership { get; init; } = StreamMembership.Empty;
-
-    /// <summary>On a leader, the members that may run release 0.2.0, which would log a poll as a bad frame.</summary>
-    public ImmutableArray<NodeId> Unconfirmed { get; init; } = [];
 
     /// <summary>It leads, and its log lacks its build.</summary>
     public bool AwaitsDecision { get; init; }

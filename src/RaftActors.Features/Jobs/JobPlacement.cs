@@ -20,7 +20,7 @@ internal sealed class JobPlacement : Feature
     private readonly OwnJobs _own;
     private readonly FeatureTimer _timer;
 
-    /// <summary>The latest report of each member in this term. A member of an earlier release has an empty one.</summary>
+    /// <summary>The latest report of each member in this term. A member of release 0.7.0 has an empty one.</summary>
     private readonly Dictionary<NodeId, JobReport> _reports = [];
 
     /// <summary>The members that may have restarted since their report, and are asked again.</summary>

@@ -9,7 +9,7 @@ namespace RaftActors.Features.Keys;
 /// <remarks>
 /// Stored after the timers as: count 4, then for each key: time 8, digest of the command 8, key, reply (<see cref="TableFormat"/>). Only
 /// time removes keys. Sizes must not, because a reply may have another size on a member that runs another build. The outlines are in
-/// section 6, which release 0.3.0 skips: count 4 and the distinct outlines, then for each key its outline's number from 1 as a varint,
+/// section 6: count 4 and the distinct outlines, then for each key its outline's number from 1 as a varint,
 /// or 0. For a state on disk, see <see cref="KeysOnDisk"/>.
 /// </remarks>
 internal sealed class IdempotencyTable : FeatureTable

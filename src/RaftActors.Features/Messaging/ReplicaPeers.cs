@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace RaftActors.Features.Messaging;
 
-/// <summary>Sends <see cref="ReplicaMessage"/>s, and knows which members read them.</summary>
+/// <summary>Sends <see cref="ReplicaMessage"/>s, and knows on a leader which members have answered it.</summary>
 internal sealed class ReplicaPeers(FeatureContext member)
 {
-    private readonly Dictionary<NodeId, bool> _isOld = [];
+    private readonly HashSet<NodeId> _seen = [];
 
     public ImmutableArray<NodeId> Others => member.Raft.Membership.Peers(member.Self);
 
@@ -13,14 +13,12 @@ internal sealed class ReplicaPeers(FeatureContext member)
     public IEnumerable<NodeId> WithState =>
         Others.Append(member.Self).Where(id => member.Raft.Membership.Find(id) is { Kind: not MemberKind.LogOnly }).Order();
 
-    /// <summary>It runs release 0.2.0 or earlier. A member that has not answered this leader yet is neither old nor current.</summary>
-    public bool IsOld(NodeId id) => _isOld.GetValueOrDefault(id);
+    /// <summary>True for this member, and for one that has acknowledged an append since this member began to lead.</summary>
+    public bool HasAnswered(NodeId id) => id == member.Self || _seen.Contains(id);
 
-    public bool IsCurrent(NodeId id) => id == member.Self || !_isOld.GetValueOrDefault(id, true);
+    public void OnSeen(PeerSeen seen) => _seen.Add(seen.Peer);
 
-    public void OnSeen(PeerSeen seen) => _isOld[seen.Peer] = seen.IsOld;
-
-    public void Forget() => _isOld.Clear();
+    public void Forget() => _seen.Clear();
 
     public void Send(NodeId to, ReplicaMessage message) =>
         member.Emit(new FeatureEffect.Send(to, new ReplicaEnvelope(member.Self, member.Raft.Term, message)));

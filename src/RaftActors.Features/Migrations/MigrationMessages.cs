@@ -38,15 +38,15 @@ internal sealed record MigrationsOff : IFeatureInput;
 internal sealed record MigrationRetryWanted : IFeatureInput;
 
 /// <summary>
-/// From the leader, at every heartbeat of a round: migrate the state that this entry leaves, and say how far you are. Releases up to 0.4.0
-/// take it for a <see cref="Versions.VersionPoll"/>, whose own rounds are not negative, and their answer shows that they take no part.
+/// From the leader, at every heartbeat of a round: migrate the state that this entry leaves, and say how far you are. It has the kind of
+/// a <see cref="Versions.VersionPoll"/>, whose own rounds are not negative.
 /// </summary>
 internal sealed record MigrationPoll(long Round, LogIndex After, int Version) : ReplicaMessage
 {
     /// <summary>The bytes of the version and the seed.</summary>
     public const int SeededSize = sizeof(int) + 16;
 
-    /// <summary>The <see cref="Versions.LogRules.Seed"/> that the raise will have; 0 for none. Releases up to 0.7.0 ignore it.</summary>
+    /// <summary>The <see cref="Versions.LogRules.Seed"/> that the raise will have; 0 for none. Release 0.7.0 ignores it.</summary>
     public UInt128 Seed { get; init; }
 
     public override MessageFields Encode()
@@ -58,7 +58,7 @@ internal sealed record MigrationPoll(long Round, LogIndex After, int Version) : 
     }
 }
 
-/// <summary>From the leader: undo your attempt. The error is empty if nothing has failed. Earlier releases see a poll.</summary>
+/// <summary>From the leader: undo your attempt. The error is empty if nothing has failed.</summary>
 internal sealed record MigrationCalledOff(long Round, string Error) : ReplicaMessage
 {
     public override MessageFields Encode() => new(1, [-Round, 0], Error);
@@ -72,7 +72,7 @@ internal enum AttemptOutcome
     Succeeded = 1,
     Failed = 2,
 
-    /// <summary>The member has stopped, has no such migration, or runs a release that migrates only when it applies the raise.</summary>
+    /// <summary>The member has stopped, or has no such migration.</summary>
     Abstains = 3,
 }
 
@@ -97,7 +97,6 @@ internal static class MigrationMessages
                     ? 0
                     : BinaryPrimitives.ReadUInt128LittleEndian(fields.Data.Span[sizeof(int)..]),
             },
-        (2, [< 0 and > long.MinValue and var round, ..]) => new MigrationReport(-round, AttemptOutcome.Abstains),
         (17, [var round, >= 0 and <= 3 and var outcome, ..] n) => new MigrationReport(round, (AttemptOutcome)outcome, fields.Text)
         {
             Result = n.Length > 3 ? new Witness((ulong)n[2], (ulong)n[3]) : null,

@@ -34,7 +34,7 @@ internal sealed class MigrationRound : Feature
     public MigrationRound(FeatureContext member)
     {
         (_member, _own, _tick) = (member, member.Get<OwnMigration>(), new FeatureTimer(member, OnTick));
-        _poll = new(member, () => member.Peers.WithState, member.Peers.IsCurrent);
+        _poll = new(member, () => member.Peers.WithState, member.Peers.HasAnswered);
     }
 
     /// <summary>Rises whenever <see cref="Survey"/> may have changed.</summary>
@@ -162,7 +162,7 @@ internal sealed class MigrationRound : Feature
     {
         // It may run a fix, and does not know yet why the version stays.
         _hasNewPeer = true;
-        if (_open is null && _member.Peers.IsCurrent(peer))
+        if (_open is null && _member.Peers.HasAnswered(peer))
         {
             _member.Peers.Send(peer, new MigrationCalledOff(++_round, failure.Error));
         }
@@ -324,7 +324,7 @@ internal sealed class MigrationRound : Feature
     {
         AttemptLogLines.CalledOff(_member, _open!.Version, reason);
         _own.Cancel();
-        foreach (NodeId id in _member.Peers.WithState.Where(_member.Peers.IsCurrent))
+        foreach (NodeId id in _member.Peers.WithState.Where(_member.Peers.HasAnswered))
         {
             // This member has noted the error already, but must also drop a poll that is still on its way.
             _member.Peers.Send(id, new MigrationCalledOff(_round, id == _member.Self ? "" : error));

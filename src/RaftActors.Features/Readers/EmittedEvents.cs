@@ -9,8 +9,8 @@ namespace RaftActors.Features.Readers;
 /// </summary>
 /// <remarks>
 /// The events of one command are consecutive blocks (<see cref="TableFormat"/>). Snapshot section 9, once there has been an event: the
-/// index after which they are known 8, count 4, then for each command its index 8 and its events as a block. Section 10, which release
-/// 0.4.0 skips, if there are <see cref="CommandEvents.Early"/> events: count 4, then index 8 and block likewise. For a state on disk,
+/// index after which they are known 8, count 4, then for each command its index 8 and its events as a block. Section 10,
+/// if there are <see cref="CommandEvents.Early"/> events: count 4, then index 8 and block likewise. For a state on disk,
 /// see <see cref="EventsOnDisk"/>.
 /// </remarks>
 internal sealed class EmittedEvents

@@ -6,7 +6,7 @@ namespace RaftActors.Features.Readers;
 /// <remarks>
 /// The key is <see cref="RecordKeys.Events"/> and the command's index; the value is its events. <see cref="Summary.Events"/>: the first
 /// index from which they are known, or 0 if there has never been one, and their size. Early events have a record of their own, with
-/// <see cref="RecordKeys.EarlyEvents"/> and the index, which release 0.4.0 ignores.
+/// <see cref="RecordKeys.EarlyEvents"/> and the index.
 /// </remarks>
 internal sealed class EventsOnDisk(IRecordStore records) : IEventStorage
 {

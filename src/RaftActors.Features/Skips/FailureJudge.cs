@@ -30,7 +30,7 @@ internal sealed class FailureJudge : Feature
     public FailureJudge(FeatureContext member)
     {
         (_member, _own, _retry) = (member, member.Get<FailedCommand>(), new FeatureTimer(member, Continue));
-        _poll = new(member, () => member.Peers.WithState, member.Peers.IsCurrent);
+        _poll = new(member, () => member.Peers.WithState, member.Peers.HasAnswered);
     }
 
     /// <summary>New commands wait until the last decision is applied, which keeps a decision close to its entry.</summary>
@@ -87,7 +87,7 @@ internal sealed class FailureJudge : Feature
     {
         if (report.Entry == _case?.Entry && (report.WithholdsAll || report.Outcome == EntryOutcome.Withheld))
         {
-            Array.ForEach(report.Led!, term => _promises[term] = (report.Entry, report.WithholdsAll));
+            Array.ForEach(report.Led, term => _promises[term] = (report.Entry, report.WithholdsAll));
         }
 
         if (report.Outcome == EntryOutcome.Failed && report.Entry != _case?.Entry && IsUndecided(report.Entry) && _own.Current is null
@@ -184,7 +184,7 @@ internal sealed class FailureJudge : Feature
         if (_verdict != verdict)
         {
             _verdict = verdict;
-            foreach (NodeId id in _poll.Reports.Where(r => r.Value.Led is not null).Select(r => r.Key))
+            foreach (NodeId id in _poll.Reports.Keys)
             {
                 _member.Peers.Send(id, new FailureVerdict(_case!.Entry, verdict));
             }
@@ -232,7 +232,7 @@ internal sealed class FailureJudge : Feature
             return false;
         }
 
-        long[] vouched = [.. _poll.Reports.Values.Where(r => r.Outcome != EntryOutcome.Applied).SelectMany(r => r.Led ?? [])];
+        long[] vouched = [.. _poll.Reports.Values.Where(r => r.Outcome != EntryOutcome.Applied).SelectMany(r => r.Led)];
         bool isCovered = _member.Rules.Limits.Covers(_case.Entry);
 #if RAFT_MUTANTS
         isCovered &= Protocol.Mutants.Active != Mutant.EntryWithinLimitIsSkipped;

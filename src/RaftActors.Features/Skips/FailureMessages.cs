@@ -49,7 +49,7 @@ internal enum EntryOutcome
     Withheld = 4,
 }
 
-/// <summary>Releases up to 0.4.0 take it for a <see cref="SkipPoll"/>, whose own rounds have positive numbers.</summary>
+/// <summary>It has the kind of a <see cref="SkipPoll"/>, whose own rounds have positive numbers.</summary>
 internal sealed record OutcomePoll(LogIndex Entry) : ReplicaMessage
 {
     public override MessageFields Encode() => new(3, [-Entry.Value, Entry.Value]);
@@ -60,14 +60,13 @@ internal sealed record OutcomePoll(LogIndex Entry) : ReplicaMessage
 /// <param name="Outcome">What became of it.</param>
 /// <param name="Led">
 /// Terms that the sender has led with its present state machine. Unless that has applied the entry, no client saw its effect in them.
-/// Null from a release up to 0.4.0.
 /// </param>
-internal sealed record OutcomeReport(LogIndex Entry, EntryOutcome Outcome, long[]? Led) : ReplicaMessage
+internal sealed record OutcomeReport(LogIndex Entry, EntryOutcome Outcome, long[] Led) : ReplicaMessage
 {
-    /// <summary>The sender withholds its answers to this entry and to all later ones of those terms. Not from release 0.5.0.</summary>
+    /// <summary>The sender withholds its answers to this entry and to all later ones of those terms.</summary>
     public bool WithholdsAll { get; init; }
 
-    public override MessageFields Encode() => new(4, [-Entry.Value, WithholdsAll ? 2 : 0, (long)Outcome, .. Led ?? []]);
+    public override MessageFields Encode() => new(4, [-Entry.Value, WithholdsAll ? 2 : 0, (long)Outcome, .. Led]);
 }
 
 /// <summary>Why there is no decision in the log. The numbers are part of the wire format.</summary>
@@ -89,8 +88,6 @@ internal static class FailureMessages
     public static ReplicaMessage? Decode(MessageFields fields) => (fields.Kind, fields.Numbers) switch
     {
         (3, [< 0, > 0 and var entry, ..]) => new OutcomePoll(new(entry)),
-        (4, [< 0 and > long.MinValue and var poll, var hasStopped]) =>
-            new OutcomeReport(new(-poll), hasStopped == 1 ? EntryOutcome.Failed : EntryOutcome.Pending, null),
         (4, [< 0 and > long.MinValue and var poll, var flags, >= 0 and <= 4 and var outcome, .. var led]) =>
             new OutcomeReport(new(-poll), (EntryOutcome)outcome, led) { WithholdsAll = (flags & 2) != 0 },
         (16, [> 0 and var entry, >= 0 and <= 2 and var why, ..]) => new FailureVerdict(new(entry), (Undecided)why),

@@ -26,7 +26,7 @@ internal sealed class SkipRequests : Feature
         _retry = new FeatureTimer(member, () => Poll(_request!));
 
         // A member with an empty disk no longer knows what it has applied, and its healing waits for the skip.
-        _poll = new(member, () => member.Peers.WithState.Where(id => !member.Raft.AwaitsHealing(id)), member.Peers.IsCurrent);
+        _poll = new(member, () => member.Peers.WithState.Where(id => !member.Raft.AwaitsHealing(id)), member.Peers.HasAnswered);
     }
 
     /// <summary>The operator learns that the decision is committed before the restart that it causes here ends the request.</summary>
@@ -158,9 +158,7 @@ internal sealed class SkipRequests : Feature
         string[] objections =
         [
             .. reports.Where(r => !r.Value.HasStopped && !r.Value.Hangs).Select(r => Objection(r.Key, r.Value.Text)),
-            .. silent.Select(id => Objection(id, _member.Peers.IsOld(id)
-                ? "runs a release of RaftActors that cannot skip entries"
-                : "does not answer and may have applied it")),
+            .. silent.Select(id => Objection(id, "does not answer and may have applied it")),
         ];
         if (objections is [] && _member.Stopped is { AwaitsRebuild: true } && Shown is null)
         {

@@ -14,7 +14,7 @@ internal abstract class FeatureTable
     /// <summary>It has a change to publish on which a client's next request may depend.</summary>
     public virtual bool HasUrgentNews => false;
 
-    /// <summary>The store lacks records that the table derives from others when it is opened, which release 0.5.0 does not do.</summary>
+    /// <summary>The store lacks records that the table derives from others when it is opened.</summary>
     public virtual bool HasDeferred => false;
 
     /// <summary>Null if the command in the envelope is to be applied.</summary>

@@ -28,7 +28,7 @@ internal sealed class TimerRetries : Feature
     public TimerRetries(FeatureContext member)
     {
         _member = member;
-        _poll = new(member, () => member.Peers.WithState, member.Peers.IsCurrent);
+        _poll = new(member, () => member.Peers.WithState, member.Peers.HasAnswered);
         _next = new FeatureTimer(member, Begin);
     }
 

@@ -9,20 +9,22 @@ namespace RaftActors.Features.Versions;
 /// </summary>
 /// <remarks>
 /// Little-endian, extend-only: version 4, format 1, number of skipped entries 4, their indexes 8 each; optionally the length of the
-/// schema 4, and the schema; after those, optionally the finalization: its number 8, the number of its builds 4, their keys 8 each. Release
-/// 0.3.0 ignores what is optional. After those, only in the log and ignored by 0.4.0: the length of the failure 4, and its UTF-8.
+/// schema 4, and the schema; after those, optionally the finalization: its number 8, the number of its builds 4, their keys 8 each.
+/// After those, only in the log: the length of the failure 4, and its UTF-8.
 /// After those, only in the log and from typed format 3 on: the seed 16.
 /// A snapshot holds these bytes as a section.
 /// In the log they are the data of a no-op that is alone in its batch, after four zero bytes (no stream identity) and 0x56.
-/// Releases up to 0.2.0 ignore both.
 /// </remarks>
 /// <param name="Version">The effective state machine version.</param>
-/// <param name="Format">The typed format that every member reads; 0 is that of release 0.2.0.</param>
+/// <param name="Format">The typed format that every member reads; 0 in data of release 0.2.0, and for a byte state machine.</param>
 /// <param name="Skipped">Entries that are left out.</param>
 internal sealed record LogRules(int Version, byte Format, ImmutableArray<LogIndex> Skipped)
 {
     /// <summary>The format that a typed state machine's stream rises to.</summary>
     public const byte CurrentFormat = SeededFormat;
+
+    /// <summary>Has stamps, idempotency keys and skips. No command is appended under a lower one.</summary>
+    public const byte FirstFormat = 1;
 
     /// <summary>Adds operators' changes, and ANALYZE in commands, for states on disk.</summary>
     public const byte OperatorFormat = 2;

@@ -5,7 +5,7 @@ namespace RaftActors.Features.Versions;
 /// <summary>The build that this member runs, and how its stream's rules record one.</summary>
 /// <remarks>
 /// A catalog's own stream has every node as a member, so it stands for the tenants: it has their build, and the schema of its rules holds
-/// their encoded rules, which release 0.3.0 ignores.
+/// their encoded rules.
 /// </remarks>
 internal sealed class OwnBuild
 {

@@ -22,9 +22,7 @@ internal sealed record FinalizationDue(Finalization? Decided = null, TimeSpan Un
 /// <summary>Tell the node's finalizer that this leader awaits a decision, and that something has changed.</summary>
 internal sealed record WantDecision : FeatureEffect;
 
-/// <summary>
-/// From a leader that founds the stream, or runs release 0.3.0: which versions do you support? From a follower: append the schema again.
-/// </summary>
+/// <summary>From a leader that founds the stream: which versions do you support? From a follower: append the schema again.</summary>
 internal sealed record VersionPoll(long Poll) : ReplicaMessage
 {
     public override MessageFields Encode() => new(1, [Poll]);
@@ -32,10 +30,10 @@ internal sealed record VersionPoll(long Poll) : ReplicaMessage
 
 internal sealed record VersionReport(long Poll, int Version, byte Format) : ReplicaMessage
 {
-    /// <summary>Null from release 0.3.0, and 0 without a schema.</summary>
-    public long? SchemaHash { get; init; }
+    /// <summary>0 without a schema.</summary>
+    public long SchemaHash { get; init; }
 
-    public override MessageFields Encode() => new(2, SchemaHash is { } schema ? [Poll, Version, Format, schema] : [Poll, Version, Format]);
+    public override MessageFields Encode() => new(2, [Poll, Version, Format, SchemaHash]);
 }
 
 internal static class VersionMessages
@@ -44,8 +42,8 @@ internal static class VersionMessages
     {
         // With more numbers, it is a poll between finalizers.
         (1, [var poll, ..] and { Length: < 3 }) => new VersionPoll(poll),
-        (2, [var poll, >= 0 and <= int.MaxValue, >= 0 and <= byte.MaxValue, ..] n) =>
-            new VersionReport(poll, (int)n[1], (byte)n[2]) { SchemaHash = n.Length > 3 ? n[3] : null },
+        (2, [var poll, >= 0 and <= int.MaxValue, >= 0 and <= byte.MaxValue, var schema, ..] n) =>
+            new VersionReport(poll, (int)n[1], (byte)n[2]) { SchemaHash = schema },
         _ => null,
     };
 }

@@ -16,6 +16,8 @@ internal sealed class VersionRaising : Feature
 {
     private const int FoundingHeartbeats = 3;
 
+    private static readonly LogRules FirstFormat = LogRules.None with { Format = LogRules.FirstFormat };
+
     private readonly FeatureContext _member;
     private readonly RuleEntries _rules;
     private readonly OwnBuild _own;
@@ -24,12 +26,13 @@ internal sealed class VersionRaising : Feature
     private readonly FeatureTimer _retry;
     private TimeSpan? _readySince;
     private bool _mayFound;
+    private bool _isAppendingFormat;
     private Term _askedIn;
 
     public VersionRaising(FeatureContext member)
     {
         (_member, _rules, _own, _migration) = (member, member.Rules, member.Build, member.Get<MigrationRound>());
-        _founders = new(member, () => member.Peers.Others, member.Peers.IsCurrent);
+        _founders = new(member, () => member.Peers.Others, member.Peers.HasAnswered);
         _retry = new FeatureTimer(member, OnViewChanged);
     }
 
@@ -94,6 +97,9 @@ internal sealed class VersionRaising : Feature
             case AppendEnded { By: Purpose purpose } ended:
                 OnAppended(purpose, ended.Last is not null);
                 break;
+            case AppendEnded { By: LogRules }:
+                _isAppendingFormat = false;
+                break;
             case ReplicaEnvelope { Message: VersionPoll poll } envelope when envelope.IsFromLeader(_member.Raft):
                 _member.Peers.Send(envelope.From, Report(poll));
                 break;
@@ -103,6 +109,19 @@ internal sealed class VersionRaising : Feature
             case ReplicaEnvelope { Message: VersionReport report } envelope when envelope.IsToLeader(_member.Raft):
                 _founders.Take(envelope.From, report.Poll, report);
                 break;
+        }
+    }
+
+    /// <summary>
+    /// On a leader whose log names no typed format: appends the first one, which all members read, and nothing else of this build. That is
+    /// no finalization, so it waits neither for absent members nor for the end of a hold.
+    /// </summary>
+    public void AppendFirstFormat()
+    {
+        if (KnowsRules && !_isAppendingFormat)
+        {
+            _isAppendingFormat = true;
+            _member.Append(FirstFormat, FirstFormat.ToEntry());
         }
     }
 
@@ -142,10 +161,7 @@ internal sealed class VersionRaising : Feature
         }
     }
 
-    /// <summary>
-    /// This member's answer to a leader that founds the stream, or runs release 0.3.0. The latter raises the version as soon as all voters
-    /// report a higher one, so it is told only what is finalized.
-    /// </summary>
+    /// <summary>This member's answer to a leader that founds the stream. It offers no more than the cluster has finalized.</summary>
     private VersionReport Report(VersionPoll poll)
     {
         Build? finalized = (_rules.IsBlank || _own.StandsForTenants ? _own.InCluster : _own.FinalizedIn(_rules.AtEnd))?.Build;
@@ -213,7 +229,7 @@ internal sealed class VersionRaising : Feature
     }
 
     /// <summary>
-    /// On a follower that has caught up. Release 0.3.0 writes snapshots without the schema, so this member may lack one that the others
+    /// On a follower that has caught up. Release 0.3.0 wrote snapshots without the schema, so this member may lack one that the others
     /// have, and then only a new entry brings it back.
     /// </summary>
     private void AskForSchema()
@@ -236,13 +252,13 @@ internal sealed class VersionRaising : Feature
     private bool HaveFoundersReported()
     {
         NodeId[] silent = _founders.Silent;
-        if (!IsFounding || silent.Length == 0 || silent.Any(_member.Peers.IsOld))
+        if (!IsFounding || silent.Length == 0)
         {
             return true;
         }
 
         _readySince ??= _member.Raft.IsReady ? _member.Now : null;
-        TimeSpan grace = silent.Any(_member.Peers.IsCurrent)
+        TimeSpan grace = silent.Any(_member.Peers.HasAnswered)
             ? _member.Options.ElectionTimeoutMin
             : _member.Options.HeartbeatInterval * FoundingHeartbeats;
         return _member.Now - _readySince >= grace;
@@ -250,10 +266,7 @@ internal sealed class VersionRaising : Feature
 
     private void Found()
     {
-        // Release 0.3.0 answers for the catalog's own state machine, not for the tenants'.
-        bool hasOldMember = _founders.Silent.Any(_member.Peers.IsOld)
-            || (_own.StandsForTenants && _founders.Reports.Values.Any(report => report.SchemaHash is null));
-        if (IsFounding && !hasOldMember && _own.RulesFor(FirstBuild()) is { IsNone: false } first)
+        if (IsFounding && _own.RulesFor(FirstBuild()) is { IsNone: false } first)
         {
             _member.Append(new Purpose(null), EntryOf(first));
             return;

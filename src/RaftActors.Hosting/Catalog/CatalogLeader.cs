@@ -47,7 +47,7 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
         }
 
         CatalogState state = catalog.View.State;
-        if (state is { FirstId: 0, HasSmallTokens: false } && !await HasEarlierReleaseAsync(status).ConfigureAwait(false))
+        if (state is { FirstId: 0, HasSmallTokens: false })
         {
             await catalog.TryWriteAsync(new UseSmallTokens(), _inTerm, stopping).ConfigureAwait(false);
             if (!(state = catalog.View.State).HasSmallTokens)
@@ -92,9 +92,6 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
             await Task.WhenAll(moves.Select(move => catalog.TryWriteAsync(move, _inTerm, stopping))).ConfigureAwait(false);
         }
     }
-
-    private Task<bool> HasEarlierReleaseAsync(StreamStatus status) => catalog.HasEarlierReleaseAsync(
-        status.Membership.Members.Select(m => new CatalogNode(m.Id.Value, m.Address)), CatalogLink.ElectionTimeoutOf(stream));
 
     private SurveyedNode[] Survey(CatalogState state, StreamStatus status)
     {

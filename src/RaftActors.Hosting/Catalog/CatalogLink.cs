@@ -202,19 +202,11 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
         : reply.Accepted ? NodeCapacity.FromLines(reply.Lines)
         : NodeCapacity.Unlimited;
 
-    /// <summary>Null unless the node leads the stream. Release 0.4.0 cannot say, so its readers are not waited for, as before.</summary>
+    /// <summary>Null unless the node leads the stream, or runs one of its readers.</summary>
     public async Task<ReaderPositions?> AskReadersAsync(CatalogNode node, uint stream, TimeSpan timeout) =>
-        await AskAsync(node, $"{AdminVerbs.Readers} {stream}", timeout).ConfigureAwait(false) switch
-        {
-            { Accepted: false } => ReaderPositions.Unknown,
-            { Lines: [_, ..] lines } => ReaderPositions.FromLines(lines),
-            _ => null,
-        };
-
-    /// <summary>A node runs release 0.4.0 or earlier, which does not know the question. A silent one does not count.</summary>
-    public async Task<bool> HasEarlierReleaseAsync(IEnumerable<CatalogNode> nodes, TimeSpan timeout) =>
-        (await Task.WhenAll(nodes.Select(node => AskAsync(node, $"{AdminVerbs.Readers} 0", timeout))).ConfigureAwait(false))
-            .Any(reply => reply is { Accepted: false });
+        await AskAsync(node, $"{AdminVerbs.Readers} {stream}", timeout).ConfigureAwait(false) is { Accepted: true, Lines: [_, ..] lines }
+            ? ReaderPositions.FromLines(lines)
+            : null;
 
     /// <summary>A linearizable read. Retries until it is cancelled.</summary>
     /// <exception cref="QueryFailedException">The actor system has stopped.</exception>

@@ -83,16 +83,14 @@ internal sealed class ReaderDrain
     {
         uint[] nodes = _leader is { } known && stream.IsHeldBy(known) ? [known] : [.. stream.Holders];
         _leader = null;
-        ReaderPositions? unknown = null;
         ReaderPositions? merged = null;
         List<(string Name, long Position, string Failure)> readers =
             [.. _catalog.KnownReaders.Where(reader => stream.IsHeldBy(reader.Node.Value)).Select(reader => (reader.Name, -1L, ""))];
         await foreach (var asked in Task.WhenEach(nodes.Select(AskNodeAsync)).ConfigureAwait(false))
         {
             (uint node, ReaderPositions? answer) = await asked.ConfigureAwait(false);
-            if (answer is null || answer == ReaderPositions.Unknown)
+            if (answer is null)
             {
-                unknown ??= answer;
                 continue;
             }
 
@@ -106,7 +104,7 @@ internal sealed class ReaderDrain
             }
         }
 
-        return merged ?? unknown;
+        return merged;
 
         async Task<(uint, ReaderPositions?)> AskNodeAsync(uint node) =>
             (node, await _catalog.AskReadersAsync(state.Nodes[node], _id, AnswerWithin).ConfigureAwait(false));

@@ -160,16 +160,13 @@ internal sealed class StreamRouter(CatalogLink catalog, Type commands)
             string[] members = AddressesOf(state, stream);
             StreamCaller caller = new(commands, Defaults with { Stream = new(id), Members = members }, _codec)
             {
-                MayUseKeys = AreAllNodesUpgraded,
+                MayUseKeys = true,
                 WhyGone = () => IsDeleted(id) ? WasDeleted(id, name) : null,
             };
             caller.Start();
             return _clients[id] = new Client(name, caller, NewWatch(id, name)) { Members = members };
         }
     }
-
-    // The catalog records the build of its streams once no node runs release 0.3.0.
-    private bool AreAllNodesUpgraded() => catalog.Streams.Builds.OfTenants(catalog.Name) is not null;
 
     // This node is never away from itself, whatever the catalog's leader sees.
     private string[] AddressesOf(CatalogState state, Placement stream)

@@ -56,9 +56,7 @@ internal sealed class PurgeCommand(TargetNode target, string? stream, Cancellati
         return await ShowAsync(isConfirmed).ConfigureAwait(false);
     }
 
-    private static string WhyRefused(AdminReply reply) => TerminalText.Short(AdminWords.IsNotKnown(reply)
-        ? "it runs RaftActors 0.4.0 or earlier. Upgrade it first"
-        : string.Join(' ', reply.Lines).TrimEnd('.'));
+    private static string WhyRefused(AdminReply reply) => TerminalText.Short(string.Join(' ', reply.Lines).TrimEnd('.'));
 
     /// <summary>Only the purge itself loads a node's disk, so the other steps run on all nodes at once.</summary>
     private async Task TakeAsync(Step step)

@@ -114,11 +114,7 @@ internal static class RecoverCommand
 
         yield return plan.Excluded.IsEmpty ? "No member is excluded." : $"Excluded, and fenced permanently once they learn of it: members {string.Join(", ", plan.Excluded)}. They can return only with empty data folders.";
         yield return "Every write that was acknowledged and is not in that log IS LOST. Excluded members that are running but unreachable continue the old history until they are reached.";
-        NodeId[] older = [.. plan.Reports.Where(r => r.IsOlderRelease).Select(r => r.Id)];
-        yield return older.Length == 0
-            ? "Terms and log indexes continue above those of the lost history. RaftActors 0.3.0 and earlier cannot read the stream then."
-            : $"Members {string.Join(", ", older)} run RaftActors 0.3.0 or earlier, so terms, fencing tokens and log indexes of the lost "
-                + "history WILL BE USED AGAIN. To avoid that, upgrade them first or leave them out.";
+        yield return "Terms and log indexes continue above those of the lost history.";
         if (!plan.Leader.IsNone)
         {
             yield return $"Member {plan.Leader} leads, according to a survivor: the recovery will be refused while it is reachable.";

@@ -117,11 +117,6 @@ internal sealed class SqliteExportCommand
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
         Address address = await admin.Channel.ReachAsync(node, system, timeout, "", token).ConfigureAwait(false);
         BackupDownload download = new(admin.Channel.System, address, timeout, output.ShowCopying);
-        if (!await download.TryRunNamedAsync(stream, to, token).ConfigureAwait(false))
-        {
-            // A node of release 0.4.0 backs up one stream only if it runs that itself.
-            StreamId id = await StreamOption.ResolveAsync(stream, admin, node, system, timeout, token).ConfigureAwait(false);
-            await download.RunAsync([id], to, token).ConfigureAwait(false);
-        }
+        await download.RunNamedAsync(stream, to, token).ConfigureAwait(false);
     }
 }

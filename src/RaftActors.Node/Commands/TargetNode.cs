@@ -42,7 +42,7 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
         return Number(AdminChannel.LinesOf(Address, reply)[0]);
     }
 
-    /// <summary>Asks every node that this one knows for its streams. A node of release 0.3.0 or earlier names none.</summary>
+    /// <summary>Asks every node that this one knows for its streams. A node that refuses to say names none.</summary>
     /// <remarks>A node counts as down after a few seconds of silence, or after <paramref name="minWait"/> if that is longer.</remarks>
     public async Task<(Outage Outage, IReadOnlyDictionary<uint, string> Addresses)> SurveyAsync(
         TimeSpan minWait, CancellationToken cancellationToken)

@@ -87,7 +87,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
     /// <summary>
     /// The stream identity (a random number that tells the stream from those of other clusters) in this batch, if it is the single no-op
-    /// with which a leader gave the stream its identity; the default otherwise. Older versions ignore the data of a no-op.
+    /// with which a leader gave the stream its identity; the default otherwise.
     /// </summary>
     public StreamIdentity Identity
     {

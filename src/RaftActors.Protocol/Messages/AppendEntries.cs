@@ -20,7 +20,7 @@ public sealed record AppendEntries(
 {
     /// <summary>
     /// The value in place of a token (the message's sequence number) that tells the follower not to answer. It is used for an empty append
-    /// that only announces the commit index. A leader drops the answer that releases up to 0.3.0 send anyway.
+    /// that only announces the commit index.
     /// </summary>
     internal const ulong NoAnswer = ulong.MaxValue;
 

@@ -36,7 +36,7 @@ public sealed record AppendEntriesReply(
     public Fitness Fitness { get; init; }
 
     /// <summary>
-    /// In an acknowledgement: true if the follower's disk is full (<see cref="DiskSpace"/>). Releases up to 0.4.0 never report that.
+    /// In an acknowledgement: true if the follower's disk is full (<see cref="DiskSpace"/>).
     /// </summary>
     public bool IsDiskFull { get; init; }
 }

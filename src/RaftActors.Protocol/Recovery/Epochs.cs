@@ -9,7 +9,7 @@ namespace RaftActors.Protocol;
 /// </summary>
 /// <remarks>
 /// A stream stays behind the date while it averages less than 32 elections and 2^21 entries a second. Indexes stay below 2^53 until 2162.
-/// Terms stay below 2^32 until 2030, which is as far as an empty member of release 0.3.0 follows. These numbers are part of the format.
+/// These numbers are part of the format.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Epochs

@@ -7,8 +7,4 @@ namespace RaftActors.Protocol;
 /// <param name="Last">Its last entry.</param>
 /// <param name="Committed">The last entry that it knows to be committed; 0 when it knows of none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SurvivorReport(NodeId Id, EntryId Last, EntryId Committed)
-{
-    /// <summary>It runs RaftActors 0.3.0 or earlier, which cannot read a log with a gap. The recovery then begins no epoch.</summary>
-    public bool IsOlderRelease { get; init; }
-}
+public readonly record struct SurvivorReport(NodeId Id, EntryId Last, EntryId Committed);

@@ -6,7 +6,7 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum Fitness : byte
 {
-    /// <summary>The member has no known trouble. Members of releases up to 0.2.0 always report this.</summary>
+    /// <summary>The member has no known trouble.</summary>
     Fit = 0,
 
     /// <summary>The member serves clients, but its disk is slow, or could not read what a follower needed when it last led.</summary>

@@ -53,8 +53,7 @@ internal sealed class Succession(RaftState state)
 
     /// <summary>
     /// True unless the peer's disk has recently been clearly slower than another voter's. Its network round trip does not count. The leader
-    /// has to judge that, because a member that has not led since its start, or runs release 0.4.0 or earlier, does not report a slow disk
-    /// itself.
+    /// has to judge that, because a member that has not led since its start does not report a slow disk itself.
     /// </summary>
     public bool HasFastDisk(Leadership leadership, PeerProgress peer)
     {

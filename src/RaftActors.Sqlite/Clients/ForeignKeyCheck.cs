@@ -95,7 +95,7 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
     /// </summary>
     private string? FindRefusedOrphans()
     {
-        // A member of release 0.6.0 aborts a commit that leaves any orphan.
+        // Under those rules, members abort a commit that leaves any orphan.
         bool refusesAll = !draft.FollowsSqlite;
         if (_maxOrphans is null && !refusesAll)
         {

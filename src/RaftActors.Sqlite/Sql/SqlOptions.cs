@@ -12,10 +12,10 @@ internal enum SqlOptions : byte
     /// <summary><c>PRAGMA legacy_alter_table = ON</c>.</summary>
     LegacyAlter = 2,
 
-    /// <summary><c>PRAGMA defer_foreign_keys = ON</c>. Release 0.6.0 does not know it.</summary>
+    /// <summary><c>PRAGMA defer_foreign_keys = ON</c>.</summary>
     DefersForeignKeys = 4,
 
-    /// <summary><c>PRAGMA recursive_triggers = ON</c>. Release 0.6.0 does not know it.</summary>
+    /// <summary><c>PRAGMA recursive_triggers = ON</c>.</summary>
     RecursiveTriggers = 8,
 
     /// <summary>Triggers and checks are off, for <see cref="WriteSession.WriteRows"/>. No log has it.</summary>

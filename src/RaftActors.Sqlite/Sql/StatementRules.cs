@@ -23,7 +23,7 @@ internal sealed unsafe class StatementRules
 
     public const string LocalTime = "The modifiers 'localtime' and 'utc' depend on the member's time zone, so only queries may use them.";
 
-    public const string UpgradeFirst = "cannot be used while a node may run release 0.6.0. Finalize the upgrade from that release first.";
+    public const string UpgradeFirst = "cannot be used before the upgrade from release 0.6.0 is finalized. Run 'raftactors finalize'.";
 
     private const string Reserved = $"The table {TableSum.Records} belongs to RaftActors.";
     private const string Temporary = "Temporary tables, views and triggers are not replicated. Use WITH, or an ordinary table.";
@@ -31,7 +31,7 @@ internal sealed unsafe class StatementRules
     private const string DeferredKey = "A deferred foreign key would be checked after several commands at once. Use an immediate one.";
 
     private const string AnalyzeTooEarly =
-        "ANALYZE cannot be used in a command while a node may run release 0.4.0. Finalize the upgrade, or use it in OnVersionRaised.";
+        "ANALYZE cannot be used in a command before the upgrade of RaftActors is finalized. Finalize it, or use it in OnVersionRaised.";
 
     // What the authorizer returns to leave a table out of ANALYZE.
     private const int Ignore = 2;

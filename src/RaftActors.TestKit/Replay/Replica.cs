@@ -68,7 +68,7 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
         return reply;
     }
 
-    public byte[] Answer(byte[] query) => Reply(() => codec.EncodeAnswer(machine.Query(codec.DecodeQuery(query)), [ValueFormat.Kind]));
+    public byte[] Answer(byte[] query) => Reply(() => codec.EncodeAnswer(machine.Query(codec.DecodeQuery(query))));
 
     public async Task<byte[]?> SaveAsync()
     {
@@ -79,7 +79,7 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
 
         if (machine is not IStreamedSnapshots streamed)
         {
-            return machine is IObjectSnapshots state ? codec.EncodeState(state.SaveObject(), exact: true) : null;
+            return machine is IObjectSnapshots state ? codec.EncodeState(state.SaveObject()) : null;
         }
 
         using MemoryStream snapshot = new();

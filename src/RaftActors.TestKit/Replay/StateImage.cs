@@ -19,7 +19,7 @@ internal sealed record StateImage(ulong? Digest, ulong Hash, ulong Timers, byte[
     {
         (ulong hash, ulong timers) = (machine.StateHash(), tables.Get<TimerTable>().Digest);
         return store is null && machine is IObjectSnapshots state and not IStreamedSnapshots
-            ? new(codec.Digest(state.SaveObject), hash, timers, codec.EncodeState(state.SaveObject(), exact: true))
+            ? new(codec.Digest(state.SaveObject), hash, timers, codec.EncodeState(state.SaveObject()))
             : new(store?.Digest, hash, timers, null);
     }
 

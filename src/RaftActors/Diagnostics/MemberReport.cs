@@ -10,6 +10,7 @@ namespace RaftActors.Internal.Diagnostics;
 /// </summary>
 internal sealed record MemberReport
 {
+    // Without it, a tool of release 0.7.0 would force a recovery without a new epoch.
     private const int FormatWithGaps = 2;
 
     private static readonly Dictionary<string, StreamHealth> Healths = Enum.GetValues<StreamHealth>().ToDictionary(WordFor);
@@ -106,7 +107,7 @@ internal sealed record MemberReport
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? StoppedAt { get; init; }
 
-    /// <summary>Those of the members. Like the keys below, it is only in the report of a declared stream, and since 0.7.0.</summary>
+    /// <summary>Those of the members. Like the keys below, it is only in the report of a declared stream.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Dictionary<uint, string>? Addresses { get; init; }
 
@@ -151,15 +152,6 @@ internal sealed record MemberReport
     internal bool IsReady => Ready ?? KnownHealth == StreamHealth.Healthy;
 
     internal bool HasIdentity => Identity is not (null or "none");
-
-    /// <summary>Since 0.2.0. A key that came with a release identifies it, while the wording of a refusal may change.</summary>
-    internal bool TakesRecoveryAddresses => Identity is not null;
-
-    /// <summary>Since 0.3.0.</summary>
-    internal bool HasBackups => StateMachineVersion is not null;
-
-    /// <summary>Since 0.4.0. A recovery asks whether all survivors do.</summary>
-    internal bool ReadsGaps => LogFormat >= FormatWithGaps;
 
     internal string Members => string.Join(
         ", ", Membership.All.Select(id => Membership.KindOf(id) is not MemberKind.Voter and var kind ? $"{id} ({kind})" : $"{id}"));

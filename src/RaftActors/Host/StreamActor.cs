@@ -27,7 +27,6 @@ internal sealed class StreamActor : UntypedActor, IWithTimers
     private readonly NodeEnvironment _environment;
     private readonly IHostOperations _operations;
     private readonly Dictionary<(IActorRef Sender, ulong Id), ActorProposal> _cancellable = [];
-    private readonly ClientTraces _traces = new();
     private readonly ILoggingAdapter _log;
     private StreamHealth _health = StreamHealth.Starting;
     private string? _failure;
@@ -115,9 +114,6 @@ internal sealed class StreamActor : UntypedActor, IWithTimers
                     open.Cancel();
                 }
 
-                break;
-            case ClientTrace trace:
-                _traces.Expect(trace);
                 break;
             case ProposalDone { Proposal: var done }:
                 if (_cancellable.TryGetValue((done.ReplyTo, done.CancellationId), out ActorProposal? kept) && ReferenceEquals(kept, done))
@@ -229,7 +225,6 @@ internal sealed class StreamActor : UntypedActor, IWithTimers
         ActorProposal proposal = new(propose, Sender, Self)
         {
             Session = propose.Session,
-            ClientSpan = _traces.Take(propose.Session),
             MaxResultBytes = MaxReplyBytes,
         };
         proposal.SetTimeout(Now, propose.Timeout, _link.Settings);

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Versions;
@@ -39,7 +38,4 @@ internal sealed record MemberBuild(IActorRef Node, Build Build, long Key, Stream
 
     /// <summary>Null unless its migration is due. The age is that at the time 0 of the node's clock, so it never goes stale.</summary>
     public MigrationSurvey? Migration { get; init; }
-
-    /// <summary>On a leader, the members that may run release 0.2.0, which would log a poll as a bad frame.</summary>
-    public ImmutableArray<NodeId> Unconfirmed { get; init; } = [];
 }

@@ -80,10 +80,5 @@ public sealed class OperatorSpec
             new SqlAnswer(Convert.FromHexString("000500000000000100010702000000000000004003017404010900")).Results().First().Rows.Single());
     }
 
-    [Fact]
-    public void Refusal_of_release_040_must_be_explained_without_the_request() => Assert.Equal(
-        "host:1 runs RaftActors 0.4.0 or earlier. Upgrade all nodes.",
-        StateCalls.Explain("host:1", new AdminReply(false, ["the request 'state put 1 0 AA==' is not known; allowed: status"])));
-
     private static byte[] Sql(string text) => new SqlRequest(text, []).Encode();
 }

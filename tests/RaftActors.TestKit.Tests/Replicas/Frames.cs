@@ -12,14 +12,6 @@ internal static class Frames
 {
     private const int AtChecksum = 35;
 
-    /// <summary>What is left of a frame when either end runs 0.2.0: no replica frames, and no announcement in acknowledgements.</summary>
-    public static PeerFrame? AsOldRelease(PeerFrame frame) => (PeerFrameType)frame.Bytes.Span[1] switch
-    {
-        PeerFrameType.Replica => null,
-        PeerFrameType.AppendEntriesReply => WithEnd(frame, new byte[4]),
-        _ => frame,
-    };
-
     /// <summary>Hashing takes no virtual time, so its cost is written into the report, before the last five numbers.</summary>
     public static PeerFrame WithHashCost(PeerFrame frame, TimeSpan cost) =>
         (PeerFrameType)frame.Bytes.Span[1] == PeerFrameType.Replica && frame.Bytes.Span[PeerFrameHeader.Size] == 6

@@ -8,43 +8,15 @@ namespace RaftActors.TestKit.Tests.Replicas;
 public sealed class TypedUpgradeSpec
 {
     [Theory]
-    [InlineData(1UL)]
-    [InlineData(2UL)]
-    [InlineData(3UL)]
-    public void Format_of_0_2_0_must_be_written_until_the_last_member_is_upgraded(ulong seed)
-    {
-        using LocalCluster cluster = Start(seed, _ => new SavedLedger(2));
-        cluster.Network.Rewrite = (from, to, frame) => from == Three || to == Three ? Frames.AsOldRelease(frame) : frame;
-        cluster.RunUntil(() => cluster.Leader is not null);
-        Assert.All(cluster.Members, m => Assert.True(IsWrittenInOldFormat(cluster, m)));
-        foreach (NodeId leader in cluster.Members)
-        {
-            cluster.TransferLeadership(leader);
-            Assert.All(cluster.Members, m => Assert.True(IsWrittenInOldFormat(cluster, m)));
-            AssertBonusIsRefused(cluster);
-        }
-
-        cluster.Crash(Three);
-        cluster.Pass(10);
-        Assert.True(IsWrittenInOldFormat(cluster, One));
-
-        cluster.Network.Rewrite = (_, _, frame) => frame;
-        cluster.Restart(Three);
-        cluster.UntilAll(s => s.EffectiveVersion == 2);
-        Assert.All(cluster.Members, m => Assert.False(IsWrittenInOldFormat(cluster, m)));
-        cluster.AssertBalance((13 * 10) + (3 * 9));
-    }
-
-    [Theory]
     [InlineData(1U)]
     [InlineData(2U)]
-    public void First_command_of_a_new_stream_must_have_the_current_format_with_two_of_three_members(uint member)
+    public void First_command_of_a_new_stream_must_run_under_its_version_with_two_of_three_members(uint member)
     {
-        using LocalCluster cluster = Start(4, _ => new Ledger(), "wait-for-all-founders = off");
+        using LocalCluster cluster = Start(4, _ => new Ledger(2), "wait-for-all-founders = off");
         cluster.Crash(Three);
         cluster.RunUntil(() => cluster.Leader is not null);
 
-        Assert.False(IsWrittenInOldFormat(cluster, new NodeId(member)));
+        Assert.Equal(5, cluster.Propose<long>(new NodeId(member), new Bonus(5)));
     }
 
     [Fact]
@@ -85,24 +57,6 @@ public sealed class TypedUpgradeSpec
 
     private static void AssertBonusIsRefused(LocalCluster cluster) => Assert.All(cluster.Members, m => Assert.Equal(
         RefusalCode.VersionNotEffective, Assert.IsType<ProposalRefused>(cluster.Wait(cluster.BeginPropose(m, new Bonus(5)))).Code));
-
-    private static bool IsWrittenInOldFormat(LocalCluster cluster, NodeId member)
-    {
-        // Not BeginPropose, which checks that the log gets the very bytes that were proposed.
-        Akka.Actor.ActorSystem system = cluster.MemberOf(member).Run!.System!;
-        long before = cluster.Ledger(member).Balance;
-        cluster.Wait(cluster.Begin(member, "deposit", Deposit, lost => lost));
-        cluster.RunUntil(() => cluster.Running.All(m => cluster.Ledger(m).Balance > before));
-        LogIndex index = cluster.Status(member).LastEntry.Index;
-        CommittedEntryAnswer entry = cluster.Wait(cluster.Begin(member, "read", s => s.ReadCommittedAsync(index), _ => null!));
-        return Assert.IsType<CommittedEntryFound>(entry).Data.Span[0] == 1;
-
-        Task<string> Deposit(RaftStream stream)
-        {
-            _ = stream.Typed<LedgerCommand, long>(system).ProposeAsync(new Deposit(10));
-            return Task.FromResult("sent");
-        }
-    }
 
     private static class First
     {

@@ -76,7 +76,6 @@ public sealed class FrozenBytesSpec : Akka.TestKit.Xunit2.TestKit
         new Propose("abc"u8.ToArray(), 5, new Term(6), Forward: true, TimeSpan.FromSeconds(2)) { CancellationId = 11 },
         new Propose("abc"u8.ToArray(), 5, new Term(6), Forward: true, TimeSpan.FromSeconds(2)) { Session = new SessionSerial(9, 10) },
         new CancelProposal(11),
-        new ClientTrace(new SessionSerial(9, 10), Trace),
         new Query("abc"u8.ToArray(), ReadConsistency.Stale, TimeSpan.FromSeconds(2)),
         .. Answers(),
         new CommittedNotApplied(new LogIndex(7), new Term(2), "why"),

@@ -131,17 +131,15 @@ public sealed class OperatorJsonSpec
         MemberReport report = MemberReport.TryRead(Quoted(Regex.Replace(newer, "{(?='[a-z])", "{'new':[{}],")))!;
 
         Assert.Null(report.KnownHealth);
-        Assert.True(report is { TakesRecoveryAddresses: true, HasBackups: true, ReadsGaps: true });
         Assert.Equal(Quoted(newer), OperatorJson.Write(report));
     }
 
     [Fact]
-    public void Status_of_an_older_release_must_say_what_the_node_lacks()
+    public void Keys_that_a_status_lacks_must_have_their_defaults()
     {
         MemberReport report = MemberReport.TryRead(Quoted("{'stream_id':1,'node_id':2,'health':'healthy','membership':{'voters':[2]}}"))!;
 
         Assert.True(report is { IsReady: true, Peers: [], Members: "2" });
-        Assert.True(report is { TakesRecoveryAddresses: false, HasBackups: false, ReadsGaps: false });
     }
 
     [Fact]

@@ -35,7 +35,6 @@ public sealed class ReplicaFormatSpec
     private static readonly (ReplicaMessage Message, string Body)[] Messages =
     [
         (new VersionPoll(3), "0101" + N3),
-        (new VersionReport(3, 2, 1), "0203" + N3 + N2 + N1),
         (new VersionReport(3, 2, 1) { SchemaHash = 7 }, "0204" + N3 + N2 + N1 + N7),
         (new MigrationPoll(7, new LogIndex(3), 2), "0102" + Minus7 + N3 + "02000000"),
         (new MigrationCalledOff(7, "a"), "0102" + Minus7 + "0000000000000000" + "61"),
@@ -62,12 +61,12 @@ public sealed class ReplicaFormatSpec
             "060A" + N7 + N2 + N2 + N3 + N1 + N7 + N3 + N2 + N1 + "0000000000000000"),
         (new HashReport(Seven, 2, 2, TimeSpan.FromTicks(3)) { IsInDoubt = true, Class = 7, Code = 3, Layout = 2, Source = 7 },
             "060A" + N7 + N2 + N2 + N3 + N1 + N7 + N3 + N2 + "0000000000000000" + N7),
-        (new HashVerdict(Seven, 2, Agreement.NotRepeatable, "a"), "0703" + N7 + N2 + "6400000000000000" + "61"),
+        (new HashVerdict(Seven, 2, Agreement.NotRepeatable, "a") { Cost = new(3) }, "0704" + N7 + N2 + "6400000000000000" + N3 + "61"),
         (new HashVerdict(Seven, 2, Agreement.Unknown, "a") { Cost = new(3) }, "0704" + N7 + N2 + "1200000000000000" + N3 + "61"),
         (new HashReport(Seven, 2, 2, new(2)) { SqliteVersions = "a" }, "0604" + N7 + N2 + N2 + N2 + "61"),
         (new HashVerdict(Seven, 2, Agreement.Diverged, "a") { Cost = new(2), HasMixedSqlite = true },
             "0705" + N7 + N2 + "0D00000000000000" + N2 + "0100000000000000" + "61"),
-        (new HashVerdict(Seven, 2, Agreement.Diverged, "a"), "0703" + N7 + N2 + "0D00000000000000" + "61"),
+        (new HashVerdict(Seven, 2, Agreement.Diverged, "a") { Cost = new(3) }, "0704" + N7 + N2 + "0D00000000000000" + N3 + "61"),
         (new StateWanted(Seven), "0801" + N7),
         (new StateOffered(Seven), "0901" + N7),
         (new StateRefused("a"), "0A00" + "61"),
@@ -177,16 +176,6 @@ public sealed class ReplicaFormatSpec
         Assert.Equal(frozen, BodyOf(new DeploymentReport(7, 3, 2, node with { Migrations = [migration] })));
         Assert.True(ReplicaBody.TryDecode(Convert.FromHexString(frozen), out ReplicaMessage? read));
         Assert.Equal(migration, Assert.IsType<DeploymentReport>(read).Node.Migrations.Single());
-    }
-
-    [Fact]
-    public void Earlier_release_must_take_a_migration_poll_for_a_version_poll_and_so_abstain()
-    {
-        VersionPoll seen = Assert.IsType<VersionPoll>(VersionMessages.Decode(new MigrationPoll(3, Seven, 2).Encode()));
-
-        Assert.IsType<VersionPoll>(VersionMessages.Decode(new MigrationCalledOff(3, "a").Encode()));
-        Assert.True(ReplicaBody.TryDecode(Convert.FromHexString(BodyOf(new VersionReport(seen.Poll, 1, 1))), out ReplicaMessage? read));
-        Assert.Equal(new MigrationReport(3, AttemptOutcome.Abstains), read);
     }
 
     [Fact]

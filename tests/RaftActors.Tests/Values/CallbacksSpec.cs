@@ -42,9 +42,9 @@ public sealed class CallbacksSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         Draining state = new() { Pending = { 1, 2 } };
         MachineCodec codec = codecs.For<Draining>();
-        Draining restored = (Draining)codec.DecodeState(codec.EncodeState(state, exact: true));
+        Draining restored = (Draining)codec.DecodeState(codec.EncodeState(state));
         Assert.Equal(codec.Digest(() => state)!.Value, codec.Digest(() => restored));
-        codec.EncodeResult(state, codecs.Encode(1));
+        codec.EncodeResult(state);
         Assert.All([state, restored], one => Assert.Equal((2, 0), (one.Pending.Count, one.Stored.Count)));
     }
 
@@ -60,7 +60,7 @@ public sealed class CallbacksSpec(Codecs codecs) : IClassFixture<Codecs>
     public void Callback_that_writes_something_else_each_time_must_be_refused_and_raise_no_alarm()
     {
         Stamped state = new();
-        Assert.Throws<RaftSerializationException>(() => codecs.For<Stamped>().EncodeState(state, exact: true));
+        Assert.Throws<RaftSerializationException>(() => codecs.For<Stamped>().EncodeState(state));
         Assert.Null(codecs.For<Stamped>().Digest(() => state));
         Assert.Equal(Guid.Empty, state.Stamp);
         Assert.Throws<RaftSerializationException>(() => codecs.Encode(state));

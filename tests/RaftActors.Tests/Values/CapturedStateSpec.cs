@@ -104,9 +104,9 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
             }
 
             Enumerable.Range(0, 10 * round * round).ToList().ForEach(_ => Change());
-            (byte[] bytes, ulong? digest) = (Codec.EncodeState(bank, exact: true), Codec.Digest(() => bank with { }));
+            (byte[] bytes, ulong? digest) = (Codec.EncodeState(bank), Codec.Digest(() => bank with { }));
             object copy = codecs.Objects.Values.Copy(bank, Shape.Any);
-            SavedState saved = Codec.SaveState(bank, exact: true);
+            SavedState saved = Codec.SaveState(bank);
             Func<CancellationToken, ulong?> digesting = Codec.BeginDigest(() => bank with { }, out bool isLarge);
             Task<(byte[], ulong?)> written = Task.Run(() => (Codecs.Finish(saved), digesting(default)));
             for (int i = 0; i < 200_000 && !written.IsCompleted; i++)
@@ -116,7 +116,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
 
             (byte[] later, ulong? laterDigest) = await written;
             Assert.True(saved.IsLarge && isLarge && bytes.AsSpan().SequenceEqual(later) && digest == laterDigest, $"RAFT_SEED={seed}");
-            Assert.True(bytes.AsSpan().SequenceEqual(Codec.EncodeState(copy, exact: true)), $"RAFT_SEED={seed}");
+            Assert.True(bytes.AsSpan().SequenceEqual(Codec.EncodeState(copy)), $"RAFT_SEED={seed}");
         }
     }
 
@@ -133,7 +133,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
         Assert.All(states, state =>
         {
             int longest = 0;
-            Codec.SaveState(state, exact: true).WriteTo(piece => longest = Math.Max(longest, piece.Length), default);
+            Codec.SaveState(state).WriteTo(piece => longest = Math.Max(longest, piece.Length), default);
             Assert.InRange(longest, 1, 20_000);
             Survives(state, v => Wreck(v, []));
         });
@@ -168,15 +168,15 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
         holder.Extra = cycle;
         object[] states = [keys, Around(keys), Around((source, listener)), Around(cycle), Around(new Random()), Around(new Vanishing())];
         Assert.All(states, state => Assert.Equal(
-            Assert.Throws<RaftSerializationException>(() => Codec.EncodeState(state, exact: true)).Message,
-            Assert.Throws<RaftSerializationException>(() => Codecs.Finish(Codec.SaveState(state, exact: true))).Message));
+            Assert.Throws<RaftSerializationException>(() => Codec.EncodeState(state)).Message,
+            Assert.Throws<RaftSerializationException>(() => Codecs.Finish(Codec.SaveState(state))).Message));
         Assert.All(states, state => Assert.Throws<RaftSerializationException>(() => codecs.Objects.Values.Copy(state, Shape.Any)));
     }
 
     [Fact]
     public void Failure_of_the_store_and_cancellation_must_not_count_against_the_state()
     {
-        SavedState state = Codec.SaveState(new int[100_000], exact: true);
+        SavedState state = Codec.SaveState(new int[100_000]);
         Assert.Throws<IOException>(() => state.WriteTo(_ => throw new IOException(), default));
         Assert.Throws<OperationCanceledException>(() => state.WriteTo(_ => { }, new CancellationToken(canceled: true)));
     }
@@ -208,10 +208,10 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         object boxed = state;
         Assert.True(isCaptured is null || isCaptured == codecs.Objects.Values.Capture(boxed, Shape.Any) is not null, $"{typeof(T)}");
-        byte[] bytes = Codec.EncodeState(boxed, exact: true);
+        byte[] bytes = Codec.EncodeState(boxed);
         Func<object>[] saves = [() => boxed, () => new Box<object>(boxed)];
         ulong?[] digests = [.. saves.Select(Codec.Digest)];
-        SavedState saved = Codec.SaveState(boxed, exact: true);
+        SavedState saved = Codec.SaveState(boxed);
         Func<CancellationToken, ulong?>[] digesting = [.. saves.Select(save => Codec.BeginDigest(save, out _))];
         object copy = codecs.Objects.Values.Copy(boxed, Shape.Any);
 

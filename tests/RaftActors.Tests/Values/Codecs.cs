@@ -32,15 +32,15 @@ public sealed class Codecs : IAsyncLifetime
         where T : notnull
     {
         MachineCodec codec = For<T>();
-        byte[] command = Encode(value), snapshot = codec.EncodeState(value, exact: true);
-        Assert.Equal(snapshot, Finish(codec.SaveState(value, exact: true)));
+        byte[] command = Encode(value), snapshot = codec.EncodeState(value);
+        Assert.Equal(snapshot, Finish(codec.SaveState(value)));
         Assert.Equal(codec.Digest(() => value), codec.BeginDigest(() => value, out _)(default));
         return
         [
             (T)codec.DecodeCommand(command),
             (T)codec.DecodeQuery(Objects.EncodeQuery(value)),
-            Objects.DecodeReply<T>(codec.EncodeResult(value, command)),
-            Objects.DecodeReply<T>(codec.EncodeAnswer(value, command)),
+            Objects.DecodeReply<T>(codec.EncodeResult(value)),
+            Objects.DecodeReply<T>(codec.EncodeAnswer(value)),
             (T)Objects.Values.Copy(value, Declared<T>.Shape),
             (T)codec.DecodeState(snapshot),
         ];

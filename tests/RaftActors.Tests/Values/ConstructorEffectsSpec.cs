@@ -121,7 +121,7 @@ public sealed class ConstructorEffectsSpec(Codecs codecs) : IClassFixture<Codecs
     }
 
     private string Text<T>(T state)
-        where T : notnull => Encoding.UTF8.GetString(codecs.For<T>().EncodeState(state, exact: true).AsSpan(1));
+        where T : notnull => Encoding.UTF8.GetString(codecs.For<T>().EncodeState(state).AsSpan(1));
 
     /// <summary>Reads a snapshot of a version that did not have these members.</summary>
     private T Without<T>(T state, params string[] members)

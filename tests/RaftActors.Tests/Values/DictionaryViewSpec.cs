@@ -73,7 +73,7 @@ public sealed class DictionaryViewSpec(Codecs codecs) : IClassFixture<Codecs>
         const string Released = Scope + """Plain {"Users":{"#set":[["ann",1]]},"Names":{"$type":"List[String]","$value":["ann"]}}""";
         MachineCodec codec = codecs.For<Plain>();
 
-        Assert.Equal(Linked, Encoding.UTF8.GetString(codec.EncodeState(new Plain { Users = { ["ann"] = 1 } }, exact: true).AsSpan(1)));
+        Assert.Equal(Linked, Encoding.UTF8.GetString(codec.EncodeState(new Plain { Users = { ["ann"] = 1 } }).AsSpan(1)));
         Assert.All(
             [Released, Linked.Replace("#keys1", "#unknown"), Linked.Replace("#keys1", "#keys7")],
             text => Assert.Equal(["ann"], Assert.IsType<List<string>>(((Plain)codec.DecodeState(Codecs.Stored(text))).Names)));

@@ -64,7 +64,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
 
         Assert.Null(codec.Finalized.Rewrite(codecs.Encode<Old.IOrder>(new Old.Call("1", Fax: "2")), codec.Finalized.Form));
         Assert.Equal(new Old.Call("1", null), ReadByOld(new New.Call("1")));
-        Assert.Contains("Call.Fax", Assert.Throws<NotFinalizedException>(() => codec.EncodeState(new New.Call("1"), exact: true)).Message);
+        Assert.Contains("Call.Fax", Assert.Throws<NotFinalizedException>(() => codec.EncodeState(new New.Call("1"))).Message);
     }
 
     [Fact]
@@ -73,9 +73,9 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
         MachineCodec codec = Deployed();
         New.Order order = new([], null, [4], 5);
 
-        SavedState narrow = codec.SaveState(order, exact: true);
+        SavedState narrow = codec.SaveState(order);
         order.Sizes[0] = long.MaxValue;
-        SavedState wide = codec.SaveState(order, exact: true);
+        SavedState wide = codec.SaveState(order);
 
         Assert.Equal([4], ((Old.Order)codecs.For<Old.IOrder>().DecodeState(Codecs.Finish(narrow))).Sizes);
         order.Sizes.Clear();
@@ -101,7 +101,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
     [Fact]
     public void Answer_must_have_the_old_names_and_keep_new_members()
     {
-        byte[] answer = Deployed().EncodeAnswer(new New.Item("a", 1, "red"), [ValueFormat.Kind]);
+        byte[] answer = Deployed().EncodeAnswer(new New.Item("a", 1, "red"));
 
         Assert.Equal(new Old.Line("a", 1), codecs.Objects.DecodeReply<Old.Line>(answer));
         Assert.Equal(new New.Item("a", 1, "red"), codecs.Objects.DecodeReply<New.Item>(answer));
@@ -111,7 +111,7 @@ public sealed class FinalizedFormSpec(Codecs codecs) : IClassFixture<Codecs>
     public void Former_names_must_be_written_where_no_schema_tells_more()
     {
         MachineCodec codec = Deployed();
-        byte[] unlisted = codec.EncodeAnswer(new New.Unlisted(1), [ValueFormat.Kind]);
+        byte[] unlisted = codec.EncodeAnswer(new New.Unlisted(1));
         byte[] unrecorded = codec.Finalized.Rewrite(codec.EncodeCommand(new New.Call("1")), codec.Finalized.Schema.FormUnder([]))!;
 
         Assert.EndsWith("""/Loose {"Before":1}""", Encoding.UTF8.GetString(unlisted));

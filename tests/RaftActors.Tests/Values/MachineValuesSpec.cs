@@ -83,7 +83,7 @@ public sealed class MachineValuesSpec(Codecs codecs) : IClassFixture<Codecs>
     {
         HashSet<string> names = new(["ä"], StringComparer.Create(new CultureInfo("sv-SE"), ignoreCase: true));
         Assert.Contains("'sv-SE'", Assert.Throws<RaftSerializationException>(() => codecs.Encode(names)).Message);
-        byte[] snapshot = codecs.For<object>().EncodeState(names, exact: true);
+        byte[] snapshot = codecs.For<object>().EncodeState(names);
         Assert.Contains("Ä", (HashSet<string>)codecs.For<object>().DecodeState(snapshot));
     }
 

@@ -1,10 +1,11 @@
+using System.Text;
 using Akka.Actor;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Tests.Values;
 
-/// <summary>The format of release 0.2.0: its data, its clients, and its nodes during an upgrade.</summary>
+/// <summary>The format of release 0.2.0, in which its entries, snapshots and results are stored.</summary>
 [Trait("Tier", "Quick")]
 public sealed class OldFormatSpec(Codecs codecs) : IClassFixture<Codecs>
 {
@@ -58,7 +59,6 @@ public sealed class OldFormatSpec(Codecs codecs) : IClassFixture<Codecs>
         SortedDictionary<string, int> stock = new(StringComparer.Ordinal) { ["caf\u00e9"] = 10, ["cafe\u0301"] = 3 };
         Assert.Single((SortedDictionary<string, int>)ReadAsReleased(codecs.Released(stock)));
         Assert.All(codecs.Copies(stock).Append(OldSnapshot(stock)), copy => Assert.Equal([3, 10], copy.Values));
-        Assert.Throws<RaftSerializationException>(() => codecs.For<object>().EncodeState(stock, exact: false));
     }
 
     [Fact]
@@ -73,46 +73,26 @@ public sealed class OldFormatSpec(Codecs codecs) : IClassFixture<Codecs>
     }
 
     [Fact]
-    public void What_the_old_format_would_change_must_be_refused_while_it_is_written()
-    {
-        MachineCodec codec = codecs.For<object>();
-        object[] changed =
-        [
-            new Initialized { Active = false }, new Identified(), new TwoConstructors(1, 2), Tint.Green, new Stack<int>([1, 2]),
-            new Box<DateTime>(DateTime.Now), new Hidden<int>(1), new Dictionary<string, int> { ["$type"] = 1 },
-            new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase), new Box<ReadOnlyMemory<byte>>(new byte[1]), new LogIndex(1),
-        ];
-        foreach (object value in changed)
-        {
-            Assert.Contains(
-                "upgraded", Assert.Throws<RaftSerializationException>(() => codec.Finalized.ToLegacy(codecs.Encode(value))).Message);
-            Assert.Throws<RaftSerializationException>(() => codec.EncodeState(value, exact: false));
-        }
-
-        Assert.Equal(["a"], ((AddSeats)ReadAsReleased(codec.Finalized.ToLegacy(codecs.Encode(new AddSeats(["a"]))).ToArray())).Seats);
-        Box<List<decimal>> plain = new([1.5m]);
-        Assert.Equal(codecs.Actors.Serialization.Serialize(plain), codec.Finalized.ToLegacy(codecs.Encode(plain)).ToArray()[7..]);
-    }
-
-    [Fact]
-    public void Snapshot_of_the_template_must_be_readable_by_both_releases_during_an_upgrade()
+    public void Exact_form_that_later_releases_have_attached_must_be_preferred()
     {
         SortedDictionary<string, int> stock = new(StringComparer.Ordinal) { ["a"] = 1, ["B"] = 2 };
-        byte[] snapshot = codecs.For<object>().EncodeState(stock, exact: false);
-        Assert.Equal(stock, (SortedDictionary<string, int>)ReadAsReleased(snapshot));
-        Assert.Same(StringComparer.Ordinal, ((SortedDictionary<string, int>)codecs.For<object>().DecodeState(snapshot)).Comparer);
+        MachineCodec codec = codecs.For<object>();
+        byte[] snapshot = Attached(stock, codec.EncodeState(stock));
+        Stack<int> result = new([1, 2]);
+
+        Assert.Same(StringComparer.Ordinal, ((SortedDictionary<string, int>)codec.DecodeState(snapshot)).Comparer);
+        Assert.Equal(result, codecs.Objects.DecodeReply<object>(Attached(result, codec.EncodeResult(result))));
+        Assert.Equal(Tint.Green, codecs.Objects.DecodeReply<object>(Attached(Tint.Green, codec.EncodeResult(Tint.Green))));
+
+        byte[] Attached(object value, byte[] exact) =>
+            [.. codecs.Released(value), .. Encoding.ASCII.GetBytes($" /*{Convert.ToBase64String(exact)}*/")];
     }
 
     [Fact]
-    public void Reply_to_an_old_request_must_be_as_before_for_old_clients_and_exact_for_new_ones()
+    public void Stored_result_must_be_readable()
     {
-        foreach (object result in (object[])[1, "a */", Guid.NewGuid(), Tint.Green, 5UL, new Stack<int>([1, 2]), new Box<long>(1)])
-        {
-            byte[] reply = codecs.For<object>().EncodeResult(result, codecs.Released(new Box<int>(1)));
-            Assert.Equal(ReadAsReleased(codecs.Released(result)), ReadAsReleased(reply));
-            Assert.Equal(result, codecs.Objects.DecodeReply<object>(reply));
-        }
-
+        Assert.Equal("a */", codecs.Objects.DecodeReply<object>(codecs.Released("a */")));
+        Assert.Equal(new Box<long>(1), codecs.Objects.DecodeReply<object>(codecs.Released(new Box<long>(1))));
         Assert.Equal(TimeSpan.FromDays(2), codecs.Objects.DecodeReply<TimeSpan>(codecs.Released(TimeSpan.FromDays(2))));
     }
 

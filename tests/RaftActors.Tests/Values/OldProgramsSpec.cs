@@ -34,13 +34,11 @@ public sealed class OldProgramsSpec(Codecs codecs) : IClassFixture<Codecs>
     }
 
     [Fact]
-    public void Old_data_and_old_members_must_see_the_same_values()
+    public void Old_data_must_give_the_same_values()
     {
         MachineCodec codec = new(codecs.Objects, typeof(Shop), typeof(IOldCommand), typeof(Receipt));
         Assert.Equal(3, ((Buy)codec.DecodeCommand(codecs.Released(new Buy([1, 2])))).Total);
-        Assert.Equal(codecs.Released(new Buy([1, 2])), codec.Finalized.ToLegacy(codec.EncodeCommand(new Buy([1, 2]))).ToArray());
-        Till till = new() { Amounts = [5] };
-        Assert.Equal(codecs.Released(till), codec.EncodeState(till, exact: false));
+        Assert.Equal([5], ((Till)codec.DecodeState(codecs.Released(new Till { Amounts = [5] }))).Amounts);
     }
 
     [Fact]
@@ -54,7 +52,7 @@ public sealed class OldProgramsSpec(Codecs codecs) : IClassFixture<Codecs>
         {
             MachineCodec codec = new(objects, typeof(Shop), typeof(IOldCommand), typeof(Receipt));
             codec.EncodeCommand(new Buy([1]));
-            codec.EncodeState(new Till(), exact: true);
+            codec.EncodeState(new Till());
             objects.Check(typeof(IOldCommand));
         }
 

@@ -94,7 +94,7 @@ public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
     [Fact]
     public void Result_that_cannot_be_returned_must_say_that_the_command_was_applied()
     {
-        byte[] reply = codecs.For<object>().EncodeResult(new MemoryStream(), codecs.Encode(1));
+        byte[] reply = codecs.For<object>().EncodeResult(new MemoryStream());
         Assert.True(Refused(() => codecs.Objects.DecodeReply<object>(reply), "was applied").IsApplied);
         Assert.True(Refused(() => codecs.Objects.DecodeReply<Guid>(codecs.Encode(1)), "Expected Guid, found Int32").IsApplied);
     }
@@ -114,10 +114,10 @@ public sealed class RefusedValuesSpec(Codecs codecs) : IClassFixture<Codecs>
 
         byte[] command = objects.EncodeCommand(new Order("nails", 1), codec.Command);
         Assert.Equal("042923000005006F726465726E61696C73", Convert.ToHexString(command));
-        Assert.Equal([1, .. command[1..]], codec.Finalized.ToLegacy(command).ToArray());
-        Assert.Equal(typeof(int), objects.DecodeReply<Reflected>(codec.EncodeResult(new Reflected(typeof(int)), command)).Kind);
-        Assert.Equal(new Order("nails", 1), codec.DecodeState(codec.EncodeState(new Order("nails", 1), exact: true)));
-        Refused(() => codec.EncodeState(new Order("nails", 2), exact: true), "\"Pieces\":2");
+        Assert.Equal(new Order("nails", 1), codec.DecodeCommand((byte[])[1, .. command[1..]]));
+        Assert.Equal(typeof(int), objects.DecodeReply<Reflected>(codec.EncodeResult(new Reflected(typeof(int)))).Kind);
+        Assert.Equal(new Order("nails", 1), codec.DecodeState(codec.EncodeState(new Order("nails", 1))));
+        Refused(() => codec.EncodeState(new Order("nails", 2)), "\"Pieces\":2");
         await system.Terminate();
     }
 

@@ -26,8 +26,8 @@ public sealed class ValueCostSpec(Codecs codecs, ITestOutputHelper output) : ICl
     {
         Dictionary<int, Purchase> state = Enumerable.Range(0, 50_000).ToDictionary(i => i, i => new Purchase(default, i, 3, $"{i,100}"));
         MachineCodec codec = codecs.For<Dictionary<int, Purchase>>();
-        int size = codec.EncodeState(state, exact: true).Length;
-        Assert.InRange(Measure($"snapshot of {size} bytes", 3, 1, () => codec.EncodeState(state, exact: true)), size, 10L * size);
+        int size = codec.EncodeState(state).Length;
+        Assert.InRange(Measure($"snapshot of {size} bytes", 3, 1, () => codec.EncodeState(state)), size, 10L * size);
         Measure("digest", 3, 1, () => codec.Digest(() => state));
     }
 

@@ -138,7 +138,7 @@ public sealed class ValueDigestSpec(Codecs codecs) : IClassFixture<Codecs>
     }
 
     private T Restored<T>(T state)
-        where T : notnull => (T)codecs.For<T>().DecodeState(codecs.For<T>().EncodeState(state, exact: true));
+        where T : notnull => (T)codecs.For<T>().DecodeState(codecs.For<T>().EncodeState(state));
 
     private ulong Of<T>(T state)
         where T : notnull => Saved(() => state);

@@ -8,14 +8,15 @@ namespace RaftActors.Internal.Values;
 
 /// <summary>
 /// A value written by one of Akka's serializers: kind 1 byte, serializer id 4, manifest length 2, manifest, payload; little-endian.
-/// A JSON payload may end with a comment that holds the same value in <see cref="ValueFormat"/>, as Base64. Release 0.2.0 skips it.
+/// In snapshots and replies that releases 0.3.0 to 0.7.0 have stored, a JSON payload may end with a comment that holds the same value in
+/// <see cref="ValueFormat"/>, as Base64.
 /// </summary>
 internal sealed class AkkaFormat(ExtendedActorSystem system)
 {
     /// <summary>The format of release 0.2.0, for any serializer.</summary>
     public const byte LegacyKind = 1;
 
-    /// <summary>For a serializer that the application has bound. It also says that the sender reads <see cref="ValueFormat"/>.</summary>
+    /// <summary>For a serializer that the application has bound.</summary>
     public const byte BoundKind = 4;
 
     private const int HeaderBytes = 7;
@@ -56,11 +57,6 @@ internal sealed class AkkaFormat(ExtendedActorSystem system)
         payload.CopyTo(bytes, HeaderBytes + manifestBytes);
         return bytes;
     }
-
-    /// <summary>Adds the exact form of a value to its old form, for the readers that know both.</summary>
-    public byte[] Attach(byte[] legacy, byte[] exact) => TrySplit(legacy, out int id, out _, out _) && id == Json?.Identifier
-        ? [.. legacy, .. " /*"u8, .. Encoding.ASCII.GetBytes(Convert.ToBase64String(exact)), .. "*/"u8]
-        : legacy;
 
     /// <summary>Reads a value exactly as release 0.2.0 does.</summary>
     public object? DecodeAsReleased(ReadOnlySpan<byte> bytes) =>

@@ -6,9 +6,6 @@ internal interface IValueRules
     /// <summary>False for a type that a program of release 0.2.0 cannot have had. Nothing is tolerated for its sake.</summary>
     bool MayBeOld(Type type);
 
-    /// <summary>True if the application's code, which ran during encoding, has rejected the request on purpose.</summary>
-    bool IsRejection(Exception failure);
-
     /// <summary>Reports what is tolerated for the sake of programs of release 0.2.0. Findings may be repeated.</summary>
     void Warn(IEnumerable<string> findings);
 }

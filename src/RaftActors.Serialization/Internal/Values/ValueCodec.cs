@@ -7,7 +7,7 @@ namespace RaftActors.Internal.Values;
 
 /// <summary>
 /// The serializer's main entry point: checks declarations, and chooses a value's format. That is <see cref="ValueFormat"/>, or
-/// <see cref="AkkaFormat"/> for a type that has a serializer of its own and for readers of release 0.2.0. Thread-safe.
+/// <see cref="AkkaFormat"/> for a type that has a serializer of its own or needs the <see cref="LegacyFallback"/>. Thread-safe.
 /// </summary>
 internal sealed class ValueCodec
 {
@@ -79,17 +79,13 @@ internal sealed class ValueCodec
         _ => EncodeExactOrOld(value, declared, use, form),
     };
 
-    /// <summary>A result or answer, in a format that the sender of the request reads.</summary>
-    public byte[] EncodeReply(object? reply, Shape declared, ReadOnlySpan<byte> request, FinalizedForm? form) =>
-        reply is not null && IsLegacy(request) ? EncodeLegacyReply(reply, declared) : Encode(reply, declared, ValueUse.Reply, form);
-
-    /// <summary>True if <see cref="EncodeReply"/> would certainly run none of the application's code.</summary>
-    public bool IsPlainReply(object? reply, ReadOnlySpan<byte> request) => reply is null or int or long or bool or string
-        || (IsLegacy(request) || _akka.IsBound(reply.GetType()) ? PlainData.ByProperties : PlainData.ByFields).Covers(reply);
+    /// <summary>True if encoding this result or answer would certainly run none of the application's code.</summary>
+    public bool IsPlainReply(object? reply) => reply is null or int or long or bool or string
+        || (_akka.IsBound(reply.GetType()) ? PlainData.ByProperties : PlainData.ByFields).Covers(reply);
 
     /// <summary>A snapshot. It counts only when <paramref name="readBack"/>, if there is one, has not thrown.</summary>
     /// <exception cref="RaftSerializationException">It cannot be encoded, or does not read back equal.</exception>
-    public byte[] EncodeState(object state, Shape declared, bool exact, out Action? readBack)
+    public byte[] EncodeState(object state, Shape declared, out Action? readBack)
     {
         readBack = null;
         if (_akka.IsBound(state.GetType()))
@@ -97,20 +93,9 @@ internal sealed class ValueCodec
             return EncodeBoundState(state, declared);
         }
 
-        if (_fallback.Carries(state.GetType()) && (exact || Comparable(state) is null))
-        {
-            return EncodeExactOrOld(state, declared, ValueUse.State);
-        }
-
-        if (exact)
-        {
-            return ValueFormat.Encode(state, declared, ValueUse.State, _system, out readBack);
-        }
-
-        return WhatLegacyChanges(state, EqualityMode.Exact, out byte[]? legacy) is null
-            ? legacy!
-            : _akka.Attach(
-                EncodeLegacy(state, EqualityMode.ExceptOrdinalOrder), ValueFormat.Encode(state, declared, ValueUse.State, _system));
+        return _fallback.Carries(state.GetType())
+            ? EncodeExactOrOld(state, declared, ValueUse.State)
+            : ValueFormat.Encode(state, declared, ValueUse.State, _system, out readBack);
     }
 
     /// <summary>Null unless the state is written in <see cref="ValueFormat"/>, and that can be done later.</summary>
@@ -126,19 +111,10 @@ internal sealed class ValueCodec
             return copy;
         }
 
-        byte[] bytes = EncodeState(state, declared, exact: true, out Action? readBack);
+        byte[] bytes = EncodeState(state, declared, out Action? readBack);
         readBack?.Invoke();
         return Decode(bytes, declared, ValueUse.State)!;
     }
-
-    /// <summary>A command or query in the format of release 0.2.0; null if it is in that format already.</summary>
-    /// <exception cref="RaftSerializationException">That format would change it.</exception>
-    public byte[]? ToLegacy(ReadOnlyMemory<byte> request, Shape declared) => request.Span switch
-    {
-        [ValueFormat.Kind, ..] => EncodeLegacy(Decode(request, declared, ValueUse.Request)!, EqualityMode.Exact),
-        [AkkaFormat.BoundKind, .. var rest] => [AkkaFormat.LegacyKind, .. rest],
-        _ => null,
-    };
 
     /// <exception cref="NewerVersionNeededException">The bytes name something that the application does not have.</exception>
     /// <exception cref="InvalidDataException">The bytes are not of this format.</exception>
@@ -180,8 +156,6 @@ internal sealed class ValueCodec
         }
     }
 
-    private static bool IsLegacy(ReadOnlySpan<byte> request) => request is [AkkaFormat.LegacyKind or Null, ..];
-
     private ulong Digest(object state, Shape declared, IReadOnlySet<object> kept, FinalizedForm? form, DigestLayout? layout)
     {
         using ValueWriter writer = ValueWriter.Rent(_system, ValueUse.Comparison);
@@ -202,67 +176,6 @@ internal sealed class ValueCodec
         catch (RaftSerializationException refusal) when (_fallback.Carries(value.GetType()))
         {
             return _fallback.Encode(value, refusal, _akka, _system);
-        }
-    }
-
-    private byte[] EncodeLegacy(object value, EqualityMode mode) => WhatLegacyChanges(value, mode, out byte[]? legacy) is { } change
-        ? throw new RaftSerializationException(
-            $"Until all members are upgraded, the old format is used, "
-            + $"and it would change this {TypeNames.Display(value.GetType())}: {change}")
-        : legacy!;
-
-    // The request may be from an old client, or from a new one during an upgrade.
-    private byte[] EncodeLegacyReply(object reply, Shape declared)
-    {
-        if (reply is int or long or bool || _akka.IsBound(reply.GetType()))
-        {
-            return _akka.Encode(reply, AkkaFormat.LegacyKind);
-        }
-
-        // What follows encodes the reply several times, and a lazy sequence must run once.
-        reply = PlainData.ByFields.Covers(reply) ? reply : Evaluated(reply, declared);
-        if (Comparable(reply) is null)
-        {
-            return _akka.Encode(reply, AkkaFormat.LegacyKind);
-        }
-
-        if (WhatLegacyChanges(reply, EqualityMode.Exact, out byte[]? legacy) is null)
-        {
-            return legacy!;
-        }
-
-        byte[] exact = Encode(reply, declared, ValueUse.Reply);
-        return legacy is null ? exact : _akka.Attach(legacy, exact);
-    }
-
-    /// <summary>A copy whose lazy sequences are lists, or the reply itself if only the old format can carry it.</summary>
-    private object Evaluated(object reply, Shape declared)
-    {
-        try
-        {
-            return Decode(Encode(reply, declared, ValueUse.Reply), declared, ValueUse.Reply)!;
-        }
-        catch (Exception e) when (e is RaftSerializationException or InvalidDataException or NewerVersionNeededException
-            && !_rules.IsRejection(e))
-        {
-            return reply;
-        }
-    }
-
-    private string? WhatLegacyChanges(object value, EqualityMode mode, out byte[]? legacy)
-    {
-        legacy = null;
-        byte[] expected = ValueFormat.Write(value, Shape.Any, ValueUse.Comparison, _system, out ValueTraits traits);
-        try
-        {
-            legacy = _akka.Encode(value, AkkaFormat.LegacyKind);
-            return traits.HasFlag(ValueTraits.HasLocalTime)
-                ? "a local DateTime depends on the reader's time zone. Use UTC."
-                : ValueFormat.Difference(expected, _akka.DecodeAsReleased(legacy), Shape.Any, mode, _system);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            return $"it cannot be read back: {e.Message}";
         }
     }
 

@@ -16,6 +16,9 @@ public sealed record SessionGrant(ulong SessionId, TimeSpan Timeout, int MaxResu
 {
     private const int Size = 16;
 
+    /// <summary>Without this flag, a client of release 0.7.0 would send its commands in Akka's JSON.</summary>
+    private const byte TakesCurrentFormat = 1;
+
     /// <summary>Reads the answer to <see cref="OpenSession"/>; null when it is another answer.</summary>
     /// <param name="answer">The answer.</param>
     public static SessionGrant? Of(ProposalAnswer answer)
@@ -32,14 +35,11 @@ public sealed record SessionGrant(ulong SessionId, TimeSpan Timeout, int MaxResu
             BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]));
     }
 
-    /// <summary>Flag 1: all members read the current format of typed commands.</summary>
-    internal static bool AllowsCurrentFormat(ProposalCommitted grant) => (grant.Result.Span[1] & 1) != 0;
-
-    internal static byte[] Encode(SessionLimits limits, bool allowsCurrentFormat = false)
+    internal static byte[] Encode(SessionLimits limits)
     {
         byte[] bytes = new byte[Size];
         bytes[0] = 1;
-        bytes[1] = allowsCurrentFormat ? (byte)1 : (byte)0;
+        bytes[1] = TakesCurrentFormat;
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(4), limits.MaxResults);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(8), (long)limits.Timeout.TotalMilliseconds);
         return bytes;

@@ -277,7 +277,7 @@ public sealed partial class RaftStream : IStreamOperator
         RaftInput.ForceRecovery input = new(0, survivors, reports, acceptShorterLog)
         {
             Places = places,
-            Date = reports.Any(r => r.IsOlderRelease) ? null : _clock.Date,
+            Date = _clock.Date,
         };
         return AskAsync(new PendingRecovery(input), _link.Settings.ClientTimeout, cancellationToken);
     }

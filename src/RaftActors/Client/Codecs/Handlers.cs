@@ -32,13 +32,6 @@ internal static class Handlers
         || (Implements(machine, typeof(IStateMachine<>))
             && (Implements(machine, typeof(ITimedApply<,>)) || Implements(machine, typeof(ITimedApply<>))));
 
-    /// <summary>
-    /// True if the handler of this type of command takes an <see cref="IApplyContext"/>, which gives it the entry's time and a way to emit
-    /// events. Call it only for a state machine that has such handlers.
-    /// </summary>
-    public static bool IsTimed(Type machine, Type command) =>
-        IsTimedThroughout(machine) || HandlerFor(machine, command, isQuery: false).Timed is not null;
-
     /// <summary>Calls the state machine's handler for this query's type, and returns its answer.</summary>
     public static object? Answer(object machine, object query) =>
         HandlerFor(machine.GetType(), query.GetType(), isQuery: true).Invoke(machine, query, default, 0);

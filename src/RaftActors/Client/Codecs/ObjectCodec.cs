@@ -151,20 +151,15 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     public byte[] EncodeQuery(object? query) => Values.Encode(query, Shape.Any, ValueUse.Request);
 
     /// <summary>
-    /// Serializes a result or answer in a format that the sender of <paramref name="request"/> reads. An exception becomes a reply too: a
-    /// rejection if it is one, and otherwise a failure whose text begins with <paramref name="ifItFails"/>.
+    /// Serializes a result or answer. An exception becomes a reply too: a rejection if it is one, and otherwise a failure whose text begins
+    /// with <paramref name="ifItFails"/>.
     /// </summary>
     public byte[] EncodeReply(
-        object? reply,
-        Shape declared,
-        ReadOnlySpan<byte> request,
-        string ifItFails,
-        FinalizedForm? form = null,
-        Func<Exception, string?>? whyRejected = null)
+        object? reply, Shape declared, string ifItFails, FinalizedForm? form = null, Func<Exception, string?>? whyRejected = null)
     {
         try
         {
-            return Values.EncodeReply(reply, declared, request, form);
+            return Values.Encode(reply, declared, ValueUse.Reply, form);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

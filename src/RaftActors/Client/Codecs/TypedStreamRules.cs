@@ -15,8 +15,6 @@ internal sealed class TypedStreamRules(ActorSystem system) : IValueRules
     public bool MayBeOld(Type type) =>
         (ShapeAnalysis.ArgumentOf(type, typeof(ICommand<>)) ?? ShapeAnalysis.ArgumentOf(type, typeof(IQuery<>))) is null;
 
-    public bool IsRejection(Exception failure) => ObjectCodec.RejectionIn(failure) is not null;
-
     /// <summary>Logs the findings that are new, in one line.</summary>
     public void Warn(IEnumerable<string> findings)
     {

@@ -7,7 +7,7 @@ namespace RaftActors.Internal.Client.Published;
 internal sealed class PeerMemory(long maxQueueBytes)
 {
     private volatile Heartbeat? _alive;
-    private volatile bool _readsNodeHeartbeats;
+    private volatile bool _hasSpoken;
 
     /// <summary>
     /// When something last arrived from the peer, in ticks of this node's clock. It backs <see cref="HeardAt"/> as a number, for volatile
@@ -26,13 +26,13 @@ internal sealed class PeerMemory(long maxQueueBytes)
     }
 
     /// <summary>
-    /// True once the peer has shown that it is newer than release 0.1.0, and so understands the heartbeats that a node sends for all its
-    /// streams together. It is reset when the peer may have been replaced by another process.
+    /// True once the peer itself has sent a frame over the present connection. Until then, another member or none may be at its address,
+    /// so it gets only frames whose header names it and their sender, and none that is shared with other peers or streams.
     /// </summary>
-    public bool ReadsNodeHeartbeats
+    public bool HasSpoken
     {
-        get => _readsNodeHeartbeats;
-        set => _readsNodeHeartbeats = value;
+        get => _hasSpoken;
+        set => _hasSpoken = value;
     }
 
     /// <summary>

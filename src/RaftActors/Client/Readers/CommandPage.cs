@@ -25,11 +25,10 @@ internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex F
     public bool HasAnyCommand => Batches.SelectMany(static batch => batch).Any(entry =>
         entry.Kind == EntryKind.Normal && entry.Id.Index >= First && entry.Id.Index <= Last && CommandEnvelope.HasCommand(entry.Data));
 
-    /// <param name="withEarlyEvents">False for a client of release 0.4.0.</param>
-    public IEnumerable<AppliedEntry> Commands(bool withEarlyEvents = true) =>
+    public IEnumerable<AppliedEntry> Commands() =>
         from entry in Entries()
         let events = Events?.GetValueOrDefault(entry.Id.Index.Value)
-        select new AppliedEntry(entry.Id.Index, CommandEnvelope.WithoutSeed(entry.Data), withEarlyEvents ? events?.Both : events?.Events);
+        select new AppliedEntry(entry.Id.Index, CommandEnvelope.WithoutSeed(entry.Data), events?.Both);
 
     /// <summary>The entries of the commands that took effect. An operator's change is not a command that subscribers could read.</summary>
     public IEnumerable<LogEntry> Entries() =>

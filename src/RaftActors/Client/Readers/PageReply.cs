@@ -4,13 +4,13 @@ using RaftActors.Features.Tables;
 namespace RaftActors.Internal.Client.Readers;
 
 /// <summary>
-/// The answer to a <see cref="PageQuery"/>. A page comes in several, from any members, only if the client or the member runs release 0.4.0
-/// and it exceeds a frame, or if its events exceed <c>max-message-bytes</c>.
+/// The answer to a <see cref="PageQuery"/>. A page comes in several, from any members, only if its events exceed
+/// <c>max-message-bytes</c>.
 /// </summary>
 /// <remarks>
 /// Little-endian: <see cref="PageStatus"/> 1, index 8, size of the page 4, its CRC-32C 4, then its bytes from the query's offset. A page
-/// has, for each command, its index 8, its entry as a block and its events as a block (<see cref="TableFormat"/>). If the query takes
-/// early events, that block is <see cref="Features.Readers.CommandEvents.Both"/>.
+/// has, for each command, its index 8, its entry as a block and its events as a block (<see cref="TableFormat"/>). The latter is
+/// <see cref="Features.Readers.CommandEvents.Both"/>.
 /// </remarks>
 /// <param name="Status">What it says.</param>
 /// <param name="Index">The last index that the page covers, or else where the log starts or continues.</param>
@@ -38,7 +38,7 @@ internal sealed record PageReply(PageReply.PageStatus Status, LogIndex Index, in
     {
         if (outcome is PendingCommandPage.Found { Page: { GapEnd: null } page })
         {
-            PageReply whole = Whole(page, query.TakesEarlyEvents, Math.Min(maxBytes, CommandPage.MaxBytes) - HeadSize);
+            PageReply whole = Whole(page, Math.Min(maxBytes, CommandPage.MaxBytes) - HeadSize);
             if (!whole.IsLastPart(query.Offset, maxBytes))
             {
                 onSplit?.Invoke(whole);
@@ -96,12 +96,12 @@ internal sealed record PageReply(PageReply.PageStatus Status, LogIndex Index, in
     private static PageReply Of(PageStatus status, LogIndex index, ReadOnlyMemory<byte> page) =>
         new(status, index, page.Length, Crc32C.Compute(page.Span), page);
 
-    private static PageReply Whole(CommandPage page, bool withEarlyEvents, int room)
+    private static PageReply Whole(CommandPage page, int room)
     {
         using MemoryStream bytes = new();
         using BinaryWriter to = new(bytes);
         LogIndex last = page.Last, written = default;
-        foreach ((LogIndex index, ReadOnlyMemory<byte> entry, byte[]? events) in page.Commands(withEarlyEvents))
+        foreach ((LogIndex index, ReadOnlyMemory<byte> entry, byte[]? events) in page.Commands())
         {
             if (bytes.Length > 0 && bytes.Length + MaxCommandOverhead + entry.Length + (events?.Length ?? 0) > room)
             {

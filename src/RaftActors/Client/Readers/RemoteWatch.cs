@@ -47,7 +47,7 @@ internal sealed class RemoteWatch(
     protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
         SendAsync(CallOf(query, isRepeatedOnTimeout: true), cancellation);
 
-    // If members refuse the request, as those of 0.3.0 do, the caller polls.
+    // If members refuse the request, the caller polls.
     protected override async Task ChangeAsync(LogIndex after, CancellationToken cancellation)
     {
         while (true)
@@ -130,7 +130,7 @@ internal sealed class RemoteWatch(
         return null;
 
         Task<ReadAnswer> AskAsync() =>
-            SendAsync(new PageQuery(after, PageContent.CommandsAndEvents, (int)page.Length, TakesEarlyEvents: true), cancellation);
+            SendAsync(new PageQuery(after, PageContent.CommandsAndEvents, (int)page.Length), cancellation);
     }
 
     /// <summary>Null when the watch is over.</summary>

@@ -5,7 +5,7 @@ namespace RaftActors.Internal.Client.Requests;
 
 /// <summary>
 /// What a caller is told about a query, answer or result that is too large. <c>max-message-bytes</c> holds on every path. A frame limits
-/// only plain messages to <see cref="RaftStream.Ref"/> and earlier releases: Akka.Remote would drop those, which looks like a dead member.
+/// only plain messages to <see cref="RaftStream.Ref"/>: Akka.Remote would drop those, which looks like a dead member.
 /// </summary>
 internal static class PayloadLimits
 {
@@ -21,8 +21,8 @@ internal static class PayloadLimits
     /// "query".
     /// </summary>
     public static string ExceedsFrame(string what, int bytes, int limit) =>
-        $"the {what} has {bytes} bytes, but only {limit} can pass to or from release 0.4.0 or earlier, or in a plain actor message. "
-        + "Upgrade, use a StreamClient, or raise akka.remote.dot-netty.tcp.maximum-frame-size on both nodes";
+        $"the {what} has {bytes} bytes, but only {limit} can pass in a plain actor message. "
+        + "Use a StreamClient, or raise akka.remote.dot-netty.tcp.maximum-frame-size on both nodes";
 
     /// <summary>
     /// Returns the error text for a payload that exceeds <c>max-message-bytes</c>. <paramref name="what"/> names it, such as "query".

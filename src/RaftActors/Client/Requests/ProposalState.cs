@@ -174,7 +174,7 @@ internal struct ProposalState
     {
         Require(IsUnsettled);
 
-        // A leader of release 0.4.0 that has restarted may refuse the repetition of a frame that it has committed.
+        // This member's log counts for more than a refusal, which a restarted leader may give to the repetition of a frame.
         bool isContradicted = IsFound
             && answer is NotLeader or Overloaded or ProposalRefused { Code: not RefusalCode.SessionResultForgotten };
         if (IsTracked && (isContradicted || answer is OutcomeUnknown or CommittedNotApplied))

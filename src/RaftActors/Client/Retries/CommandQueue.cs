@@ -69,15 +69,8 @@ internal sealed class CommandQueue(int maxPipelined)
     public void Begin(SessionGrant session, ulong nextSerial, TimeSpan now) =>
         _pipelines.Add(new Pipeline(session) { NextSerial = nextSerial, UsedAt = now });
 
-    /// <summary>
-    /// Stops using all sessions, so that further commands wait for a new one. Returns the sessions in which no command is in flight.
-    /// </summary>
-    public SessionGrant[] RetireAll()
-    {
-        SessionGrant[] idle = [.. _pipelines.Where(static p => p.InFlight.Count == 0).Select(static p => p.Session)];
-        _pipelines.Clear();
-        return idle;
-    }
+    /// <summary>Stops using all sessions, so that further commands wait for a new one.</summary>
+    public void RetireAll() => _pipelines.Clear();
 
     /// <summary>Stops using the session with this ID, which the stream no longer knows.</summary>
     public void Retire(ulong session) => _pipelines.RemoveAll(pipeline => pipeline.Session.SessionId == session);

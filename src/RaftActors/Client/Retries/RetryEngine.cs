@@ -167,12 +167,6 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     }
 
     /// <summary>
-    /// Stops using the current sessions, so that further commands get a new one. Returns those without commands in flight, which can be
-    /// closed.
-    /// </summary>
-    public SessionGrant[] RetireSessions() => _commands.RetireAll();
-
-    /// <summary>
     /// Handles the end of an attempt: a result ends the call, and a failure ends or retries it. A late result still counts, even if its
     /// attempt was reported as unanswered before. Any other answer to an attempt that is no longer the current one is ignored.
     /// </summary>
@@ -488,7 +482,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             return members!.Choose(now, excluded);
         }
 
-        return call.NeedsLocal && members?.Local is { } local ? local : Member(now);
+        return Member(now);
     }
 
     /// <summary>

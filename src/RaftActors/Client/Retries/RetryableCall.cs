@@ -69,11 +69,6 @@ internal class RetryableCall(CallKind kind, ReadOnlyMemory<byte> data = default)
     public JobRun? Job { get; init; }
 
     /// <summary>
-    /// True if the call has proved too large for a remote member, so that it stays with the member in this process, if there is any.
-    /// </summary>
-    public bool NeedsLocal { get; set; }
-
-    /// <summary>
     /// True if the sender can give this command an idempotency key, by which members recognize its repetitions, so that it need not wait
     /// for a session to be opened.
     /// </summary>

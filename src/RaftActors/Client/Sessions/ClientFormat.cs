@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using RaftActors.Internal.Client.Codecs;
-using RaftActors.Internal.Compatibility;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Client.Sessions;
@@ -19,9 +18,6 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
     /// </summary>
     private readonly Shape _commands = Shape.Of(commands);
 
-    /// <summary>Tracks whether the members still need the format of release 0.2.0, and converts commands to it.</summary>
-    public LegacyClientFormat Legacy { get; } = new(codec.Values, Shape.Of(commands));
-
     /// <summary>True if the message is a command of this client's type, or one that is wrapped with an idempotency key.</summary>
     public bool IsCommand(object message) => commands.IsInstanceOfType(message) || message is IdempotentCommand;
 
@@ -29,41 +25,31 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
 
     /// <summary>
     /// Repeats a request that a member may have been unable to read, and returns the last answer. It is encoded again under the type names
-    /// of the finalized build, whose schema the stream has recorded. A query that is still refused is then tried in the format of release
-    /// 0.2.0, unless the members are known to read the current one. The member is asked for the schema each time, so that this client
+    /// of the finalized build, whose schema the stream has recorded. The member is asked for the schema each time, so that this client
     /// caches nothing that a deployment or a rollback could outdate.
     /// </summary>
     public async Task<object> AskAgainAsync(
         ReadOnlyMemory<byte> request, object answer, Func<ReadOnlyMemory<byte>, Task<object>> repeat, Func<Query, Task<object>> ask)
     {
         object schema = await ask(new Query(ObjectCodec.SchemaQuery, ReadConsistency.Stale)).ConfigureAwait(false);
-        if (schema is not ReadFailed { CanRetry: true })
-        {
-            Shape declared = answer is ReadFailed ? Shape.Any : _commands;
-            answer = await TryAsync(() => FinalizedFormOf(request, declared, schema as ReadCompleted)).ConfigureAwait(false);
-        }
-        else if (answer is ProposalRefused refused)
+        if (schema is ReadFailed { CanRetry: true })
         {
             // The member may have its names later.
-            return new NotLeader(NodeId.None, null) { Reason = refused.Reason };
+            return answer is ProposalRefused refused ? new NotLeader(NodeId.None, null) { Reason = refused.Reason } : answer;
         }
 
-        return answer is ReadFailed { CanRetry: false } && Legacy.IsInUse
-            ? await TryAsync(() => codec.Values.ToLegacy(request, Shape.Any)).ConfigureAwait(false)
-            : answer;
-
-        Task<object> TryAsync(Func<byte[]?> write)
+        byte[]? form;
+        try
         {
-            try
-            {
-                return write() is { } form ? repeat(form) : Task.FromResult(answer);
-            }
-            catch (Exception)
-            {
-                // The request has no such form. The member's own answer is the better explanation.
-                return Task.FromResult(answer);
-            }
+            form = FinalizedFormOf(request, answer is ReadFailed ? Shape.Any : _commands, schema as ReadCompleted);
         }
+        catch (Exception)
+        {
+            // The request has no such form. The member's own answer is the better explanation.
+            return answer;
+        }
+
+        return form is null ? answer : await repeat(form).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -112,7 +112,7 @@ internal sealed class ClientHealth(RaftClock clock)
     /// <summary>Records a successful attempt. Unless it was a stale read, it also ends an outage that the probes have found.</summary>
     private void OnServed(RetryableCall call, FailureStreak streak)
     {
-        // The outage that explains the earlier failures is over. A write shows that too, to a client that cannot probe an old release.
+        // The outage that explains the earlier failures is over.
         if (_outcomes.Probes.Current is { } outage && call.Consistency != ReadConsistency.Stale)
         {
             _outcomes.OnServed(_outcomes.Probes);

@@ -5,7 +5,6 @@ using Akka.Event;
 using Akka.Remote;
 using RaftActors.Configuration;
 using RaftActors.Internal.Client.Requests;
-using RaftActors.Internal.Compatibility;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Network.Frames;
@@ -20,10 +19,7 @@ namespace RaftActors.Internal.Client.Sessions;
 /// one <see cref="RequestBatch"/>, whatever their stream and client. It matches answers to attempts and reports timeouts, but never
 /// retries.
 /// </summary>
-/// <remarks>
-/// After each change of the connection, requests wait for a <see cref="CapabilityProbe"/>: only with a node's extensions can they have
-/// large results, run for longer than one attempt, or be cancelled.
-/// </remarks>
+/// <remarks>After each change of the connection, requests wait for a <see cref="GatewayProbe"/>.</remarks>
 [LogCategory("RaftActors.Sessions")]
 internal sealed class ClientLinks : UntypedActor, IWithTimers
 {
@@ -44,10 +40,7 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     /// </summary>
     private readonly Dictionary<long, RemoteAttempt> _inFlight = [];
 
-    /// <summary>
-    /// The attempts that are not sent yet, because the <see cref="CapabilityProbe"/> has not found out which form of requests their node's
-    /// release reads: single messages, batches, or batches with fragments.
-    /// </summary>
+    /// <summary>The attempts that are not sent yet, because their node has not said that it takes batches.</summary>
     private readonly List<RemoteAttempt> _awaitingProbe = [];
 
     /// <summary>A reused buffer for the answers of the batch that is being handled. It is empty between messages.</summary>
@@ -104,7 +97,7 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
                 OnProbeAnswer(question, isPresent: identity.Subject is not null);
                 break;
             case AssociatedEvent { RemoteAddress: var node } when _links.TryGetValue(node, out NodeLink? link):
-                // Another release may be there now.
+                // Another process may be there now.
                 link.Probe = NewProbe(node);
                 SendAwaitingProbe(node);
                 break;
@@ -122,8 +115,8 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Passes the answer to an <c>Identify</c> to the probe that has asked it. Probes find out which form of requests a node's release
-    /// reads, by whether certain actors exist there. The attempts that waited for that node are then sent, if the probe has its result.
+    /// Passes the answer to an <c>Identify</c> to the probe that has asked it. The attempts that waited for that node are then
+    /// sent, if it takes batches.
     /// </summary>
     private void OnProbeAnswer(long question, bool isPresent)
     {
@@ -155,39 +148,25 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         Flush();
     }
 
-    /// <summary>
-    /// Sends one attempt in the form that its node reads: in a batch, or as a single message. It waits if that form is not known yet, and
-    /// fails if it needs fragments that the node cannot read.
-    /// </summary>
+    /// <summary>Adds one attempt to its node's batch. It waits if the node has not said yet that it takes batches.</summary>
     private void Send(RemoteAttempt attempt, TimeSpan now)
     {
         NodeLink link = GetOrCreateLink(attempt.Node);
-        NodeReads reads = link.Probe.Reads;
-        bool hasProbed = reads != NodeReads.Extensions && link.Probe.AskIfDue(now);
-        if (hasProbed && reads == NodeReads.Unknown)
-        {
-            attempt.Greet();
-        }
-
-        if (reads == NodeReads.Unknown)
-        {
-            _awaitingProbe.Add(attempt);
-            ScheduleScan(attempt.Deadline, now);
-        }
-        else if (reads != NodeReads.Extensions && attempt.Request.Data.Length > link.MaxFrameBytes)
-        {
-            attempt.EndAsTooLarge(link.MaxFrameBytes);
-        }
-        else if (reads == NodeReads.SingleRequests)
-        {
-            attempt.SendAlone();
-        }
-        else
+        if (link.Probe.IsOpen)
         {
             attempt.Deadline = now + attempt.Limit;
             ScheduleScan(attempt.Deadline, now);
             link.Add(attempt, now);
+            return;
         }
+
+        if (link.Probe.AskIfDue(now))
+        {
+            attempt.Greet();
+        }
+
+        _awaitingProbe.Add(attempt);
+        ScheduleScan(attempt.Deadline, now);
     }
 
     /// <summary>Returns the link to a node. If there is none, creates one with a new id and a new probe.</summary>
@@ -198,13 +177,8 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         return link;
     }
 
-    /// <summary>Creates a probe that finds out which requests a node reads, and reserves unique numbers for its questions.</summary>
-    private CapabilityProbe NewProbe(Address node)
-    {
-        long firstQuestion = _nextId;
-        _nextId += CapabilityProbe.Questions;
-        return new CapabilityProbe(Context, node, firstQuestion);
-    }
+    /// <summary>Creates a probe for a node, with a unique number for its question.</summary>
+    private GatewayProbe NewProbe(Address node) => new(Context, node, _nextId++);
 
     /// <summary>Gives an attempt the next token, by which its answer is matched, and records it as in flight. Returns the token.</summary>
     private long AssignToken(RemoteAttempt attempt)
@@ -225,8 +199,8 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Passes the attempts that waited for the probe of which requests this node reads to <see cref="Send"/> again. Those that were
-    /// replaced or are no longer wanted are dropped.
+    /// Passes the attempts that waited for this node's probe to <see cref="Send"/> again. Those that were replaced or are no longer
+    /// wanted are dropped.
     /// </summary>
     private void SendAwaitingProbe(Address node)
     {
@@ -369,8 +343,8 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Handles all attempts whose deadline has passed, and sets the timer for the next deadline. Those that are unsent, because it is still
-    /// unknown which requests their node reads, end without an answer.
+    /// Handles all attempts whose deadline has passed, and sets the timer for the next deadline. Those that are unsent, because their
+    /// node has not said that it takes batches, end without an answer.
     /// </summary>
     private void EndOverdue()
     {

@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Client.Requests;
-using RaftActors.Internal.Compatibility;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Client.Sessions;
@@ -36,10 +35,11 @@ internal sealed class NodeLink
     /// <summary>A reused buffer for the requests of the batch that is being encoded.</summary>
     private readonly List<BatchedRequest> _requests = [];
 
-    /// <summary>
-    /// The most bytes that requests may share in one batch. A larger payload travels in fragments of this size, if the node reads those.
-    /// </summary>
+    /// <summary>The most bytes that requests may share in one batch. A larger payload travels in fragments of this size.</summary>
     private readonly int _maxBatchBytes;
+
+    /// <summary>The largest payload that would fit into one Akka.Remote frame.</summary>
+    private readonly int _maxFrameBytes;
 
     /// <summary>Creates the link to one node. Nothing is sent yet.</summary>
     /// <param name="context">The context of the <see cref="ClientLinks"/> actor, which receives the answers.</param>
@@ -54,7 +54,7 @@ internal sealed class NodeLink
         _gateway = context.ActorSelection($"{node}/user/raft/{RequestBatch.Recipient}");
         _frame = new(_maxBatchBytes - RequestBatch.HeaderSize, SendBatch);
         Transfers = new(settings, _maxBatchBytes, Transmit);
-        MaxFrameBytes = PayloadLimits.FrameOf(context.System);
+        _maxFrameBytes = PayloadLimits.FrameOf(context.System);
     }
 
     /// <summary>
@@ -62,25 +62,14 @@ internal sealed class NodeLink
     /// </summary>
     public required long Id { get; init; }
 
-    /// <summary>
-    /// Finds out which requests the node reads. It is replaced for each new connection, because another release may run there now.
-    /// </summary>
-    public required CapabilityProbe Probe { get; set; }
+    /// <summary>Finds out whether the node takes batches. Each connection gets a new one, because it may reach another process.</summary>
+    public required GatewayProbe Probe { get; set; }
 
     /// <summary>The large requests and answers that travel in fragments on this link.</summary>
     public Transfers<RequestBatch> Transfers { get; }
 
-    /// <summary>The largest payload that fits into one Akka.Remote frame, and so the limit for a node that reads no fragments.</summary>
-    public int MaxFrameBytes { get; }
-
     /// <summary>
-    /// True if the node's release is known to support the extensions of the client protocol: fragments, cancellations and long-running
-    /// queries.
-    /// </summary>
-    private bool HasExtensions => Probe.Reads == NodeReads.Extensions;
-
-    /// <summary>
-    /// Adds an attempt for a node that reads batches. A small request leaves with its batch, at the latest at the next <see cref="Flush"/>.
+    /// Adds an attempt. A small request leaves with its batch, at the latest at the next <see cref="Flush"/>.
     /// A large one is sent in fragments, after the requests before it. Fragments that have been stuck for long are given up first.
     /// </summary>
     public void Add(RemoteAttempt attempt, TimeSpan now)
@@ -91,7 +80,7 @@ internal sealed class NodeLink
             Transfers.Reset();
         }
 
-        if (request.Data.Length <= _maxBatchBytes || !HasExtensions)
+        if (request.Data.Length <= _maxBatchBytes)
         {
             _frame.Add(attempt, RequestBatch.SizeOf(request));
             return;
@@ -102,7 +91,7 @@ internal sealed class NodeLink
         attempt.Transfers = Transfers;
 
         // Callers rely on the order of pipelined commands of ordinary size. Only those that no frame could carry let others pass.
-        Transfers.Send(token, request.Data, keepsOrder: request.Data.Length <= MaxFrameBytes, Wrap, now);
+        Transfers.Send(token, request.Data, keepsOrder: request.Data.Length <= _maxFrameBytes, Wrap, now);
 
         RequestBatch Wrap(byte[] body) => RequestBatch.Of(token, [request with { Data = body, IsFragment = true }]);
     }
@@ -110,31 +99,24 @@ internal sealed class NodeLink
     /// <summary>Sends the requests that were added since the last batch, if there are any.</summary>
     public void Flush() => _frame.Flush();
 
-    /// <summary>Tells the node to stop the query or the transfer with this token, if it supports that.</summary>
-    public void Cancel(long token) => Notify(BatchedKind.Cancel, token);
+    /// <summary>Tells the node to stop the query or the transfer with this token, if it is known to take batches.</summary>
+    public void Cancel(long token)
+    {
+        if (Probe.IsOpen)
+        {
+            Notify(BatchedKind.Cancel, token);
+        }
+    }
 
     /// <summary>Tells the node that a fragment of an answer has arrived, so that it may send another.</summary>
     public void Acknowledge() => Notify(BatchedKind.FragmentReceived, Id);
 
-    /// <summary>
-    /// Sends a cancellation or an acknowledgement at once, in a batch of its own. A cancellation is not sent unless the node's release is
-    /// known to support it.
-    /// </summary>
-    private void Notify(BatchedKind kind, long token)
-    {
-        // A new probe may be under way, but only a node with the extensions sends fragments.
-        if (HasExtensions || kind == BatchedKind.FragmentReceived)
-        {
-            Transmit(RequestBatch.Of(token, [new(kind, default, AnyTimeout, default) { Link = Id }]));
-        }
-    }
+    /// <summary>Sends a cancellation or an acknowledgement at once, in a batch of its own.</summary>
+    private void Notify(BatchedKind kind, long token) =>
+        Transmit(RequestBatch.Of(token, [new(kind, default, AnyTimeout, default) { Link = Id }]));
 
-    /// <summary>
-    /// Returns the attempt's request as this node's release can read it: with the link's id if it supports fragments and long-running
-    /// queries, and otherwise without the longer timeout for a query that has started.
-    /// </summary>
-    private BatchedRequest ForWire(RemoteAttempt attempt) =>
-        HasExtensions ? attempt.Request with { Link = Id } : attempt.Request with { RunTimeout = TimeSpan.Zero };
+    /// <summary>Returns the attempt's request with this link's id.</summary>
+    private BatchedRequest ForWire(RemoteAttempt attempt) => attempt.Request with { Link = Id };
 
     /// <summary>
     /// Gives the attempts consecutive tokens and sends them as one batch. If the batch has to wait behind fragments, the attempts follow

@@ -1,16 +1,14 @@
 using Akka.Actor;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Client.Retries;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Scheduling;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Client.Sessions;
 
 /// <summary>
-/// An attempt on a member in another process. It travels in a batch of the <see cref="ClientLinks"/>, or as a message of its own, which
-/// every release reads. If a member of an earlier build cannot read the request, it is repeated under the type names that the earlier build
-/// knows.
+/// An attempt on a member in another process. It travels in a batch of the <see cref="ClientLinks"/>. If a member of an earlier build
+/// cannot read the request, it is repeated under the type names that the earlier build knows.
 /// </summary>
 internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt> links, Attempt attempt, in BatchedRequest request)
     : IRemoteQuery
@@ -124,7 +122,7 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
 
     /// <summary>
     /// Ends this attempt with the member's answer, or with null if none came. A refusal that may mean "unreadable format" first leads to a
-    /// repetition in the format of an earlier build or release, and only its answer goes to the retry engine.
+    /// repetition in the format of an earlier build, and only its answer goes to the retry engine.
     /// </summary>
     public void End(object? answer)
     {
@@ -135,7 +133,7 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
 
         if (MayBeUnreadable(answer))
         {
-            _ = ContinueAsync(Task.FromResult(answer!));
+            _ = AskAgainAsync(answer!);
         }
         else
         {
@@ -144,33 +142,13 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     }
 
     /// <summary>
-    /// Fails this attempt because the request exceeds a frame and the member's release reads no fragments. The failure is final only the
-    /// second time: a member in this process needs no frames, and the next remote one may have been upgraded.
-    /// </summary>
-    public void EndAsTooLarge(int limit)
-    {
-        string why = PayloadLimits.ExceedsFrame(IsRead ? "query" : "command", _request.Data.Length, limit);
-        bool isFinal = attempt.Call.NeedsLocal;
-        attempt.Call.NeedsLocal = true;
-        RefusalCode code = isFinal ? RefusalCode.EntryTooLarge : RefusalCode.StreamNotFound;
-        Report(IsRead ? new ReadFailed(why, NodeId.None, CanRetry: !isFinal) : new ProposalRefused(code, why));
-    }
-
-    /// <summary>
-    /// Sends the node a request without effect, which every release reads, to show that this connection is a client's. A node that is
+    /// Sends the node a request without effect, to show that this connection is a client's. A node that is
     /// trying in vain to connect back to this process answers nothing until it sees that.
     /// </summary>
     public void Greet() => caller.SelectionOf(Node).Tell(new CancelProposal(0), ActorRefs.NoSender);
 
-    /// <summary>Sends the request as a message of its own with <c>Ask</c>, for a node whose release reads no batches.</summary>
-    public void SendAlone()
-    {
-        attempt.HasLeft = true;
-        _ = ContinueAsync(AskAsync(_request.Data));
-    }
-
     /// <summary>
-    /// True if the answer may mean that the member's earlier build or release cannot read the request, and a repetition in another format
+    /// True if the answer may mean that the member's earlier build cannot read the request, and a repetition in another format
     /// is worth trying. Such a member refuses an unreadable query just like one that has thrown; asking again is harmless in both cases.
     /// </summary>
     private bool MayBeUnreadable(object? answer)
@@ -213,21 +191,19 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     }
 
     /// <summary>
-    /// Awaits the member's first answer, repeats the request in earlier formats if the member may be unable to read it, and reports the
-    /// last answer. Any exception is reported as no answer.
+    /// Repeats a request that the member has refused under the names of the finalized build, and reports the last answer. Any exception is
+    /// reported as no answer.
     /// </summary>
-    private async Task ContinueAsync(Task<object> first)
+    private async Task AskAgainAsync(object refusal)
     {
-        object? answer;
+        object? answer = refusal;
         try
         {
-            answer = await first.ConfigureAwait(false);
-
             // Other forms are written by the application's serializers.
             await WorkScheduler.LeaveActorThread();
-            if (MayBeUnreadable(answer))
+            if (MayBeUnreadable(refusal))
             {
-                answer = await caller.Format.AskAgainAsync(_request.Data, answer, RepeatAsync, AskWithAsync).ConfigureAwait(false);
+                answer = await caller.Format.AskAgainAsync(_request.Data, refusal, RepeatAsync, AskWithAsync).ConfigureAwait(false);
             }
         }
         catch (Exception)
@@ -237,25 +213,6 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
         }
 
         Report(answer);
-    }
-
-    /// <summary>
-    /// Asks the member with the single message that corresponds to this batched request. The trace context, if any, is sent ahead in a
-    /// message of its own.
-    /// </summary>
-    private async Task<object> AskAsync(ReadOnlyMemory<byte> data)
-    {
-        if (_request.IsTraced)
-        {
-            caller.SelectionOf(Node).Tell(new ClientTrace(_request.Session, _request.Span), ActorRefs.NoSender);
-        }
-
-        return await AskWithAsync(_request.Kind switch
-        {
-            BatchedKind.Query => new Query(data, _request.Consistency, _request.Timeout),
-            BatchedKind.OpenSession => new OpenSession(Wait: _request.Timeout),
-            _ => new Propose(data, Forward: _request.Forward, Timeout: _request.Timeout) { Session = _request.Session },
-        }).ConfigureAwait(false);
     }
 
     /// <summary>Sends a message to the stream's actor on the member, and waits up to <see cref="Limit"/> for its answer.</summary>

@@ -82,11 +82,10 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     public Func<Exception?>? WhyGone { get; init; }
 
     /// <summary>
-    /// A function that says whether every possible leader runs a release that accepts a command with an idempotency key and the date of its
-    /// first attempt (<see cref="CommandEnvelope.Dated"/>). If so, a command can be deduplicated by an idempotency key instead of waiting
-    /// for a session. Null means never.
+    /// True if a command may be deduplicated by an idempotency key with the date of its first attempt
+    /// (<see cref="CommandEnvelope.Dated"/>), instead of waiting for a session.
     /// </summary>
-    public Func<bool>? MayUseKeys { get; init; }
+    public bool MayUseKeys { get; init; }
 
     /// <summary>
     /// Starts the actor that provides this caller's timer, for a caller that was not created by such an actor. If the actor system is
@@ -214,20 +213,13 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     }
 
     /// <summary>
-    /// Prepares a new call and gives it to the engine. While the members need the command format of an old release, the sessions are
-    /// replaced now and then before a write, because opening one tells whether the members have been upgraded. A command is marked if it
-    /// may use an idempotency key instead of a session.
+    /// Prepares a new call and gives it to the engine. A command is marked if it may use an idempotency key instead of a session.
     /// </summary>
     protected override void OnSubmit(RetryableCall call, TimeSpan now)
     {
-        if (!call.IsRead && Engine.Session is not null && Format.Legacy.IsStale(now))
-        {
-            Array.ForEach(Engine.RetireSessions(), idle => SendCloseSession(idle, now));
-        }
-
         NoteLocalLeader(now);
         bool fitsWithKey = call.Data.Length + KeyBytes <= _maxRemoteBytes;
-        call.MayUseKey = call.Kind == CallKind.Command && fitsWithKey && MayUseKeys?.Invoke() == true;
+        call.MayUseKey = call.Kind == CallKind.Command && fitsWithKey && MayUseKeys;
         Engine.Submit(call, now);
     }
 
@@ -240,7 +232,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
 
     /// <summary>
     /// Sends an attempt: directly if its member is in this process, and otherwise through the <see cref="ClientLinks"/>. A command is first
-    /// wrapped with its idempotency key, or adapted to the format that the members read.
+    /// wrapped with its idempotency key, if it uses one.
     /// </summary>
     protected override void Send(Attempt attempt)
     {
@@ -253,11 +245,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
             data = call.Keyed;
         }
 
-        if (call.Kind == CallKind.Command && !call.UsesKey && Format.Legacy.Adapt(ref data) is { } refusal)
-        {
-            OnAnswer(attempt, refusal);
-        }
-        else if (!attempt.Member!.Equals(_ownAddress) || !TryFindLocalStreams())
+        if (!attempt.Member!.Equals(_ownAddress) || !TryFindLocalStreams())
         {
             SendRemotely(attempt, data);
         }
@@ -272,16 +260,11 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     }
 
     /// <summary>
-    /// Passes the end of an attempt to the engine. Before that, it learns the members' command format from a newly opened session, checks
-    /// for a new leader after a failure, and records the answer for the health check.
+    /// Passes the end of an attempt to the engine. Before that, it checks for a new leader after a failure, and records the answer for
+    /// the health check.
     /// </summary>
     protected override void OnAnswer(Attempt attempt, object? answer)
     {
-        if (attempt.Call.Request is OpenSession && answer is ProposalCommitted grant && SessionGrant.Of(grant) is not null)
-        {
-            Format.Legacy.Learn(grant, Now);
-        }
-
         if (answer is not (ProposalCommitted or ReadCompleted))
         {
             NoteLocalLeader(Now);

@@ -39,8 +39,8 @@ internal sealed class NetworkLogLines(ILoggingAdapter log)
         log.Event(118).Warning("The setting {Key} is unknown and has no effect. Did you mean {Meant}?", key, meant);
 
     public void Quarantined(string peer) => log.Event(120).Warning(
-        "There is a quarantine between this node and [{Remote}]. RaftActors' own messages pass it if both have the transport adapter of "
-        + "a release after 0.4.0. The application's actors stay cut off until one of the two restarts.",
+        "There is a quarantine between this node and [{Remote}]. RaftActors' own messages pass it if both have the transport adapter. "
+        + "The application's actors stay cut off until one of the two restarts.",
         peer);
 
     public void DowningIgnoresVoters(string strategy) => log.Event(121).Warning(

@@ -18,7 +18,7 @@ internal sealed record CatalogState
 
     public int Replicas { get; init; }
 
-    /// <summary>Its <see cref="FencingTokens"/> stay below 2^53 for good. Release 0.4.0 refuses such a catalog.</summary>
+    /// <summary>Its <see cref="FencingTokens"/> stay below 2^53 for good.</summary>
     public bool HasSmallTokens { get; init; }
 
     public ImmutableSortedDictionary<uint, CatalogNode> Nodes { get; init; } = ImmutableSortedDictionary<uint, CatalogNode>.Empty;

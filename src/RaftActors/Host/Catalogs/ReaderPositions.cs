@@ -7,9 +7,6 @@ namespace RaftActors.Internal.Host.Catalogs;
 /// <param name="Readers">How far each reader has handled the log, and its last failure or empty.</param>
 internal sealed record ReaderPositions(long Applied, IReadOnlyList<(string Name, long Position, string Failure)> Readers)
 {
-    /// <summary>From a node that does not know the question, and may or may not lead.</summary>
-    public static readonly ReaderPositions Unknown = new(0, []);
-
     public static ReaderPositions FromLines(IReadOnlyList<string> lines) =>
         new(Number(lines[0]), [.. lines.Skip(1).Chunk(3).Select(reader => (reader[0], Number(reader[1]), reader[2]))]);
 

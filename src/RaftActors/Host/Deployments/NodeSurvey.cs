@@ -26,7 +26,6 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         select new NodeMember(link.Id, link.Self, link.Settings.ToFeatureOptions())
         {
             Membership = build is { Health: not StreamHealth.Removed } ? build.Membership : StreamMembership.Empty,
-            Unconfirmed = build?.Unconfirmed ?? [],
             AwaitsDecision = build is { AwaitsDecision: true } || (link.Definition.IsCatalog && LeadsCanary(link.Definition.Label)),
             IsAhead = build is { Gap: BuildGap.Ahead, Serves: true },
         };

@@ -255,8 +255,8 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
 
     /// <summary>
     /// Adds a member to the next heartbeat for each of its peers' nodes, which tells them that it is alive. A quiesced member is always
-    /// named. An active one is named only if its core has run recently, several local members have peers on that node, and the peer's
-    /// release reads node heartbeats.
+    /// named. An active one is named only if its core has run recently, several local members have peers on that node, and the peer has
+    /// spoken over the present connection.
     /// </summary>
     private static void AddToHeartbeats(WatchedMember watched, TimeSpan now)
     {
@@ -266,7 +266,7 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
         bool isStuck = now - member.RanAt() > member.Options.ElectionTimeoutMax * StuckAfter;
         foreach (Peer peer in watched.Peers)
         {
-            if (isQuiesced || (peer.Node.IsShared && peer.Memory.ReadsNodeHeartbeats && !isStuck))
+            if (isQuiesced || (peer.Node.IsShared && peer.Memory.HasSpoken && !isStuck))
             {
                 List<AliveMember> heartbeat = isQuiesced ? peer.Node.Quiesced : peer.Node.Active;
                 heartbeat.Add(new AliveMember(link.Id, link.Self, peer.Id, link.Status.Identity.Stream, member.Term));

@@ -35,14 +35,13 @@ internal sealed class AppliedSessions(IActorRef node, ResultCache cache, ICoreWa
 
     /// <summary>
     /// Passes a range of committed entries through the session table before it is applied, and returns which commands the state machine
-    /// gets, so that none is applied twice. It also expires old results in the node's cache. <paramref name="allowsCurrentFormat"/> tells
-    /// clients that open a session that all members read the current format of typed commands.
+    /// gets, so that none is applied twice. It also expires old results in the node's cache.
     /// </summary>
-    public SessionPass Begin(ApplyRun run, bool allowsCurrentFormat)
+    public SessionPass Begin(ApplyRun run)
     {
         cache.Expire();
         _largeResults.Attach(Table);
-        return SessionPass.Begin(Table, _largeResults, run, allowsCurrentFormat);
+        return SessionPass.Begin(Table, _largeResults, run);
     }
 
     /// <summary>

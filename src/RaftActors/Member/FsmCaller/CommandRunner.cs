@@ -356,7 +356,7 @@ internal sealed class CommandRunner(
         (int commands, hasNoOp, bool concernsSessions) = CountEntries(run);
         if (asksSessions && concernsSessions)
         {
-            pass = sessions.Begin(run, features.Rules.Format > 0);
+            pass = sessions.Begin(run);
         }
 
         if (pass is not null)
@@ -479,7 +479,7 @@ internal sealed class CommandRunner(
     /// </summary>
     private bool MayBeSkipped(Exception cause)
     {
-        // Typed format 0 means that a member may run release 0.2.0, which knows no skips.
+        // Entries under typed format 0 are from data of release 0.2.0, and members of 0.7.0 skip none of those either.
         bool areSkipsEnabled = !context.Link.Settings.StopOnException && features.Rules.Format > 0;
         if (!areSkipsEnabled || machine.Typed is not { FailedIn: not ApplyStage.None })
         {

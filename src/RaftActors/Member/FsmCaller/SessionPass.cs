@@ -39,7 +39,7 @@ internal sealed class SessionPass(SessionTable table, ResultCache.Part forgotten
     /// closes sessions, and detects repeated commands. Returns the table's decisions.
     /// </summary>
     /// <exception cref="RaftActorsException">This release cannot read a session entry. Continuing would make members differ.</exception>
-    public static SessionPass Begin(SessionTable table, ResultCache.Part forgotten, ApplyRun run, bool allowsCurrentFormat)
+    public static SessionPass Begin(SessionTable table, ResultCache.Part forgotten, ApplyRun run)
     {
         SessionPass pass = new(table, forgotten, run.Batch.Count);
         foreach (LogEntry entry in run.Batch)
@@ -53,7 +53,7 @@ internal sealed class SessionPass(SessionTable table, ResultCache.Part forgotten
             pass._replies[position] = run.Results?[position];
             if (entry.Kind == EntryKind.Session)
             {
-                pass.ApplyControlEntry(position, entry, allowsCurrentFormat);
+                pass.ApplyControlEntry(position, entry);
             }
             else if (entry.Kind == EntryKind.Normal && entry.SessionId != 0)
             {
@@ -181,10 +181,9 @@ internal sealed class SessionPass(SessionTable table, ResultCache.Part forgotten
 
     /// <summary>
     /// Applies a control entry, such as one that opens or closes a session, to the session table. The reply to an opening tells the client
-    /// the session's limits, and whether all members read the current format of typed commands. Throws if this release cannot decode the
-    /// entry.
+    /// the session's limits. Throws if this release cannot decode the entry.
     /// </summary>
-    private void ApplyControlEntry(int position, in LogEntry entry, bool allowsCurrentFormat)
+    private void ApplyControlEntry(int position, in LogEntry entry)
     {
         if (!SessionControl.TryDecode(entry.Data.Span, out SessionControl? control))
         {
@@ -194,7 +193,7 @@ internal sealed class SessionPass(SessionTable table, ResultCache.Part forgotten
         _verdicts[position] = table.Control(entry.Id.Index, control);
         if (control is { Operation: SessionOperation.Open, Limits: { } limits })
         {
-            _replies[position]?.SetResult(SessionGrant.Encode(limits, allowsCurrentFormat), 0);
+            _replies[position]?.SetResult(SessionGrant.Encode(limits), 0);
         }
     }
 

@@ -244,7 +244,7 @@ internal sealed class StandIn : IRunningQuery
             bool isShared = _store is null || QueryProfile.For(_machine.MachineType, query).UsesMutableData;
             bool mustWait = isShared && (query is OperatorQuery || !TryCreateSecond());
             answer = mustWait || !TryOpenView() || !read.TryStart() ? null : new ReadCompleted(
-                isShared ? _second!.Answer(query!, read.Request.Span, _form) : _machine.Answer(query!, read.Request.Span, _form), index);
+                isShared ? _second!.Answer(query!, _form) : _machine.Answer(query!, _form), index);
         }
         catch (Exception e)
         {

@@ -103,7 +103,7 @@ internal sealed class StoreQuery(StoreQueries owner, GuardedMachine machine) : I
         ReadAnswer answer;
         try
         {
-            answer = new ReadCompleted(machine.Typed!.Answer(query, Read.Request.Span, _form), _applied);
+            answer = new ReadCompleted(machine.Typed!.Answer(query, _form), _applied);
         }
         catch (Exception e)
         {

@@ -206,7 +206,7 @@ internal sealed class StoredState(
 
     /// <summary>
     /// Writes the names of idempotency keys that are kept only in memory, in a transaction of its own. Called before the store is copied or
-    /// closed, because release 0.5.0 cannot open a store that lacks them.
+    /// closed, so that whoever opens it next need not derive them.
     /// </summary>
     public void WriteDeferred()
     {

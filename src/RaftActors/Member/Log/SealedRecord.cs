@@ -27,8 +27,7 @@ internal static class SealedRecord
     }
 
     /// <summary>
-    /// Writes the identity of the member's stream into the three reserved bytes of a term record. Older versions write 0 there, and ignore
-    /// it.
+    /// Writes the identity of the member's stream into the three reserved bytes of a term record. Release 0.1.0 wrote 0 there.
     /// </summary>
     public static void WriteIdentity(byte[] bytes, StreamIdentity identity)
     {

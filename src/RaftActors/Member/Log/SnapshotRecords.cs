@@ -23,7 +23,7 @@ internal static class SnapshotRecords
     public const string CompressedBlock = "S4";
 
     /// <summary>
-    /// As S1, with a snapshot after a gap. The gap itself may be compacted, and releases up to 0.3.0 must still refuse the journal.
+    /// As S1, with a snapshot after a gap. The gap itself may be compacted.
     /// </summary>
     public const string CompactionAfterGap = "S5";
 

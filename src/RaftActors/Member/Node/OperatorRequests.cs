@@ -174,16 +174,8 @@ internal sealed class OperatorRequests(
         _handedOver.Clear();
     }
 
-    private void OnRecoveryDone(Effect.RecoveryDone done)
-    {
-        PendingRecovery? request = Asked<PendingRecovery>(done.Ticket);
-        if (request is { Input.Date: null })
-        {
-            EpochLogLines.NoEpoch(node.Log, Id, Me, done.Base.Index);
-        }
-
-        request?.Answer(new RecoveryForcedHere(done.Generation, done.Base));
-    }
+    private void OnRecoveryDone(Effect.RecoveryDone done) =>
+        Asked<PendingRecovery>(done.Ticket)?.Answer(new RecoveryForcedHere(done.Generation, done.Base));
 
     private void OnChangeRefused(Effect.ChangeRefused refused)
     {

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
-using RaftActors.Internal.Compatibility;
 using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 
@@ -131,9 +130,9 @@ internal sealed class PeerChannel : MinimalActorRef
     {
         PeerFrame? frame = message switch
         {
-            AppendToAll shared when bypass.Peer.TakesShared(shared.IsCompressed) => shared.Frame,
+            AppendToAll shared => shared.Frame,
             AppendEntries append when IsSmall(append) =>
-                PeerBody.Encode(append, _link.Id, _link.Self, _peer, _link.Status.Identity, bypass.Peer.ReadsCompressed),
+                PeerBody.Encode(append, _link.Id, _link.Self, _peer, _link.Status.Identity, compressed: true),
             AppendEntriesReply reply =>
                 PeerBody.EncodeWithAbilities(reply, _link.Id, _link.Self, _peer, _link.Status.Identity, bypass.OwnRun),
             _ => null,
@@ -188,10 +187,9 @@ internal sealed class PeerChannel : MinimalActorRef
             return false;
         }
 
-        bool hasOtherAbilities = bypass.Peer.After(header).After(message, body.Span) != bypass.Peer;
         bool isOfOtherRun = message is AppendEntriesReply { Accepted: true }
             && bypass.PeerRun != (header.Term, PeerBody.SenderRunOf(body.Span));
-        if (hasOtherAbilities || isOfOtherRun)
+        if (isOfOtherRun)
         {
             return false;
         }
@@ -204,11 +202,10 @@ internal sealed class PeerChannel : MinimalActorRef
     /// <summary>
     /// What the replicator knows about an open connection. An incoming frame may bypass the replicator only if it changes none of this.
     /// </summary>
-    /// <param name="Peer">The frame formats that the peer reads.</param>
     /// <param name="Sender">The sender of the peer's latest frame, which was verified to be at the peer's address.</param>
     /// <param name="PeerRun">The term and run number of the peer's latest accepted reply. The run changes when the peer restarts.</param>
     /// <param name="OwnRun">The run number that this member's replies carry.</param>
-    internal sealed record Bypass(PeerAbilities Peer, IActorRef Sender, (Term Term, int Run) PeerRun, int OwnRun);
+    internal sealed record Bypass(IActorRef Sender, (Term Term, int Run) PeerRun, int OwnRun);
 
     /// <summary>
     /// Wraps a message that this channel has put into the replicator's mailbox, so that the replicator reports when it has handled it.

@@ -10,8 +10,7 @@ namespace RaftActors.Internal.Members.Replicator;
 /// </summary>
 /// <param name="Append">The message.</param>
 /// <param name="Frame">The shared frame.</param>
-/// <param name="IsCompressed">True if the frame is compressed, so that only peers which read that may get it.</param>
-internal sealed record AppendToAll(AppendEntries Append, PeerFrame Frame, bool IsCompressed = false);
+internal sealed record AppendToAll(AppendEntries Append, PeerFrame Frame);
 
 /// <summary>
 /// Names the log entries of a term that belong to distributed traces. The leader's node sends it to its replicators, ahead of the entries,
@@ -49,7 +48,7 @@ internal sealed record ForwardedAnswers(NodeId From, IReadOnlyList<(ulong Token,
 {
     /// <summary>
     /// True if none of these proposals can enter the peer's log any more, so that one which is not in the log can safely be sent again.
-    /// False for a reply to an inquiry from release 0.4.0, which would still take a proposal that arrives after the inquiry.
+    /// Only the reply to an inquiry says that.
     /// </summary>
     public bool IsFenced { get; init; }
 }

@@ -6,7 +6,6 @@ using RaftActors.Features.Messaging;
 using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
-using RaftActors.Internal.Compatibility;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller;
@@ -89,15 +88,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     /// <summary>
     /// A random positive number that identifies this start of the actor in its replies to appends. When it changes, the leader knows that
-    /// this member may have restarted, perhaps with another release. Releases up to 0.2.0 send 0.
+    /// this member may have restarted, perhaps with another build.
     /// </summary>
     private readonly int _ownRun;
-
-    /// <summary>
-    /// The frame formats that the peer has shown it can read since the connection opened. Reset when the connection breaks, because the
-    /// peer may come back with another release.
-    /// </summary>
-    private PeerAbilities _peerAbilities;
 
     /// <summary>
     /// The sender of the peer's latest valid frame, which was verified to be at the peer's address. Only frames of this sender may bypass
@@ -246,14 +239,14 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     /// </summary>
     private PeerChannel.Bypass? CurrentBypass()
     {
-        if (!_isConnected || _frames.AreWaiting || _peerSender is null)
+        if (!_isConnected || _frames.AreWaiting || _peerSender is null || !_memory.HasSpoken)
         {
             return null;
         }
 
-        if (_bypass is null || _bypass.Peer != _peerAbilities || _bypass.PeerRun != _peerRun || !_bypass.Sender.Equals(_peerSender))
+        if (_bypass is null || _bypass.PeerRun != _peerRun || !_bypass.Sender.Equals(_peerSender))
         {
-            _bypass = new PeerChannel.Bypass(_peerAbilities, _peerSender, _peerRun, _ownRun);
+            _bypass = new PeerChannel.Bypass(_peerSender, _peerRun, _ownRun);
         }
 
         return _bypass;
@@ -274,7 +267,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 SendAppend(append, shared: null);
                 break;
             case AppendToAll append:
-                SendAppend(append.Append, _peerAbilities.TakesShared(append.IsCompressed) ? append.Frame : null);
+                SendAppend(append.Append, _memory.HasSpoken ? append.Frame : null);
                 break;
             case AppendEntriesReply reply:
                 Send(PeerBody.EncodeWithAbilities(reply, _link.Id, _link.Self, _peer, Identity, _ownRun), FrameLane.Free);
@@ -337,10 +330,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case PeerConnectionChange.Lost or PeerConnectionChange.Down:
                 _isConnected = false;
 
-                // The peer may come back as another process, of another release.
-                _peerAbilities = default;
+                // The peer may come back as another process.
                 _peerSender = null;
-                _memory.ReadsNodeHeartbeats = false;
+                _memory.HasSpoken = false;
                 _peerRun = _peerRun with { Run = -1 };
 
                 // Frames in flight are lost. Entries would only pile up in the transport, so they pause; heartbeats keep trying.
@@ -360,21 +352,20 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         if (Now >= _entriesPausedUntil)
         {
-            PeerFrame frame = shared ?? PeerBody.Encode(append, _link.Id, _link.Self, _peer, Identity, _peerAbilities.ReadsCompressed);
+            PeerFrame frame = shared ?? PeerBody.Encode(append, _link.Id, _link.Self, _peer, Identity, compressed: true);
             Send(frame, FrameLane.Append);
         }
     }
 
     /// <summary>
-    /// Sends the trace contexts of writes ahead of those writes, if there are any, the peer's release reads them, and sending is not
-    /// paused.
+    /// Sends the trace contexts of writes ahead of those writes, if there are any, the peer has spoken, and sending is not paused.
     /// </summary>
     /// <param name="writes">The traced writes; null if there are none.</param>
     /// <param name="areEntries">True for log entries, identified by index. False for forwarded proposals, identified by token.</param>
     /// <param name="term">The term in which the writes are sent.</param>
     private void SendTraces(IReadOnlyList<TracedWrite>? writes, bool areEntries, Term term)
     {
-        if (writes is not null && _peerAbilities.NamesStream && Now >= _entriesPausedUntil)
+        if (writes is not null && _memory.HasSpoken && Now >= _entriesPausedUntil)
         {
             PeerFrame frame = TraceBody.Encode(writes, areEntries, term, _link.Id, _link.Self, _peer, Identity.OfStream);
             Send(frame, areEntries ? FrameLane.Free : FrameLane.Forward);
@@ -392,7 +383,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Sends a frame to the peer: compressed if the settings and the peer allow that, and in fragments if it is too large for the
+    /// Sends a frame to the peer: compressed if the settings say so and the peer has spoken, and in fragments if it is too large for the
     /// transport.
     /// </summary>
     /// <param name="frame">The encoded frame.</param>
@@ -400,7 +391,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     /// <param name="onDone">Called when the transport has the whole frame, or the frame is given up.</param>
     private void Send(PeerFrame frame, FrameLane lane, Action? onDone = null)
     {
-        if (_peerAbilities.ReadsCompressed && lane != FrameLane.Append)
+        if (_memory.HasSpoken && lane != FrameLane.Append)
         {
             // Appends are left out, because their entries are compressed already, once for all peers.
             frame = FramePacking.Pack(frame, _link.Settings, _link.Id, _link.Self, _peer);
@@ -508,9 +499,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         // A peer that speaks is reachable, whatever the transport said before.
         OnConnectionChanged(PeerConnectionChange.Open);
         _memory.HeardAt = Now;
-        _peerAbilities = _peerAbilities.After(header);
         _peerSender = Sender;
-        _memory.ReadsNodeHeartbeats = _peerAbilities.NamesStream;
+        _memory.HasSpoken |= header.Type != PeerFrameType.UnknownStream;
         return ReceiveBody(header, body, isUnwrapped);
     }
 
@@ -599,7 +589,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         bool isProbeReply = message is ReadIndexReply reply && _forwarder.TryHandleProbeReply(reply);
         if (!isProbeReply)
         {
-            _peerAbilities = _peerAbilities.After(message, body.Span);
             Context.Parent.Tell(header.ToInput(message));
         }
 
@@ -609,7 +598,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             if (peerRun != _peerRun)
             {
                 _peerRun = peerRun;
-                Context.Parent.Tell(new PeerSeen(_peer, IsOld: peerRun.Run == 0));
+                Context.Parent.Tell(new PeerSeen(_peer));
             }
         }
 
@@ -633,9 +622,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         return complete is null ? null : ReceiveFrame(new PeerFrame(complete), isUnwrapped: true);
     }
 
-    /// <summary>
-    /// Decompresses a frame and handles its content. A peer that sends compressed frames can read them too, which is noted.
-    /// </summary>
+    /// <summary>Decompresses a frame and handles its content.</summary>
     /// <returns>What is wrong with the frame; null if it is valid.</returns>
     private string? ReceiveCompressed(ReadOnlyMemory<byte> body)
     {
@@ -644,7 +631,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return error;
         }
 
-        _peerAbilities = _peerAbilities with { ReadsCompressed = true };
         return ReceiveFrame(frame, isUnwrapped: true);
     }
 

@@ -46,10 +46,9 @@ internal sealed class SharedAppends(StreamLink link)
     /// </summary>
     private AppendToAll? Encode(AppendEntries append)
     {
-        bool isCompressed = BatchPacking.IsPacked(append.Batches[0]);
-        PeerFrame? frame = isCompressed
+        PeerFrame? frame = BatchPacking.IsPacked(append.Batches[0])
             ? PeerBody.Encode(append, link.Id, link.Self, NodeId.None, link.Status.Identity, compressed: true)
             : PeerBody.EncodeInPlace(append, link.Id, link.Self, link.Status.Identity);
-        return frame is null ? null : new AppendToAll(append, frame, isCompressed);
+        return frame is null ? null : new AppendToAll(append, frame);
     }
 }

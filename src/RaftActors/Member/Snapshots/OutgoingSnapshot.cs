@@ -4,8 +4,8 @@ namespace RaftActors.Internal.Members.Snapshots;
 
 /// <summary>A snapshot on its way to a peer. It has a window of blocks in flight.</summary>
 /// <remarks>
-/// Up to release 0.4.0, a peer drops a block that arrives while it stores another, and refuses those after it. So after a refusal or a
-/// timeout, the transfer goes back to what the peer has, and sends single blocks for a while.
+/// A peer refuses all blocks after one that it has missed. So after a refusal or a timeout, the transfer goes back to what the peer has,
+/// and sends single blocks for a while.
 /// </remarks>
 internal sealed class OutgoingSnapshot(SnapshotInfo snapshot, BlockWindow window) : IDisposable
 {

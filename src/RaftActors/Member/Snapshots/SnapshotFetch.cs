@@ -12,7 +12,7 @@ namespace RaftActors.Internal.Members.Snapshots;
 
 /// <summary>
 /// Copies a snapshot that this member has asked for, a few blocks at a time. Raft's own transfer cannot do that: a member declines a
-/// snapshot whose entries it has, and release 0.3.0 neither offers nor takes such a copy in any other way.
+/// snapshot whose entries it has.
 /// </summary>
 /// <remarks>It hands each request to its actor, which sends it and calls <see cref="Repeat"/> after the retry interval.</remarks>
 internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member, RaftClock clock, ILoggingAdapter log, IActorRef actor)

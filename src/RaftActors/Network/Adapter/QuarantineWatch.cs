@@ -60,8 +60,7 @@ internal sealed class QuarantineWatch : IExtension
     {
         string[] cut = _peers.IsEmpty ? [] : [.. members.Where(IsCutOff)];
         return cut.Length == 0 ? reason : $"{reason}; no connection with {string.Join(" or ", cut)} has lasted since a quarantine by "
-            + "Akka.Remote. It cuts consensus if either side lacks the transport adapter or runs release 0.4.0 or earlier; "
-            + "then restart one of them";
+            + "Akka.Remote. It cuts consensus if either side lacks the transport adapter; then restart one of them";
     }
 
     private bool IsCutOff(string member) => PeerAddress.IsValid(member)

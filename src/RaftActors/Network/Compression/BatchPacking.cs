@@ -22,7 +22,7 @@ internal static class BatchPacking
     {
         if (settings.Compression == CompressionAlgorithm.Off)
         {
-            // A batch that arrived compressed is stored plain, so that an earlier release can open the journal of such a node.
+            // A batch that arrived compressed is stored plain, because this node's setting decides what its journal holds.
             batch.Packed = batch.Packed is null ? null : PackedBatch.None;
             return;
         }

@@ -9,7 +9,7 @@ internal sealed record AdminRequest(string Verb)
     /// <summary>Asks for one status line per stream.</summary>
     public const string Status = "status";
 
-    /// <summary>The same without state hashes, which may be expensive. Since 0.4.0.</summary>
+    /// <summary>The same without state hashes, which may be expensive.</summary>
     public const string Probe = "probe";
 }
 

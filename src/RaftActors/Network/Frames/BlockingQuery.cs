@@ -6,7 +6,7 @@ namespace RaftActors.Internal.Network.Frames;
 
 /// <summary>The query that keeps a member from applying entries, as that member tells its peers.</summary>
 /// <remarks>
-/// It travels in a <see cref="PeerFrameType.ForwardReply"/> with neither answers nor an inquiry, which releases up to 0.4.0 ignore. From
+/// It travels in a <see cref="PeerFrameType.ForwardReply"/> with neither answers nor an inquiry. From
 /// the lowest bit of the header's index: blocked 1, abandoned 1, reserved 6, type 16, content 32. Index 0 ends it.
 /// </remarks>
 /// <param name="Type">The lowest bits of the FNV-1a hash of a typed query up to the end of its type's name; 0 for none.</param>

@@ -3,15 +3,15 @@ using Akka.Actor;
 namespace RaftActors.Internal.Network.Frames;
 
 /// <summary>
-/// Switches bundles on towards one node when it shares several streams with this one and can read them. A node shows that it can by having
-/// the actor <see cref="ActorName"/>: every version answers Akka's <see cref="Identify"/>, where an unknown frame would be logged as bad.
+/// Switches bundles on towards one node when it shares several streams with this one and is ready for them. A node shows that by having
+/// the actor <see cref="ActorName"/>.
 /// </summary>
 internal sealed class BundleNegotiation(Address node, FrameBundler bundler, IActorContext context, ITimerScheduler timers)
 {
     /// <summary>Below <c>/system</c>. Part of the wire format.</summary>
     public const string ActorName = "raft-bundles";
 
-    // A node's port opens before its extension is there, so a "no" is not final. An older version is asked less and less often.
+    // A node's port opens before its extension is there, so a "no" is not final. It is asked less and less often.
     private static readonly TimeSpan FirstRetry = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestRetry = TimeSpan.FromSeconds(10);
 
@@ -20,7 +20,7 @@ internal sealed class BundleNegotiation(Address node, FrameBundler bundler, IAct
     // Answers to earlier questions may be from a process that is gone.
     private long _question;
 
-    /// <summary>The connection or its use has changed, and another version may be there now.</summary>
+    /// <summary>The connection or its use has changed, and another process may be there now.</summary>
     public void Restart(bool isWanted)
     {
         bundler.SetEnabled(false);

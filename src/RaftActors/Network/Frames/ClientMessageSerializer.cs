@@ -4,7 +4,6 @@ using System.Diagnostics;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Network.Frames;
 
 namespace RaftActors.Remoting;
@@ -14,9 +13,8 @@ namespace RaftActors.Remoting;
 /// expected term 8, flags 1 (1 forward), timeout milliseconds 8 (-1 for none), data. P2, for those that can be cancelled: cancellation id
 /// 8, then as P1. P3, for commands of sessions: session 8, serial 8, then as P2. S1, opens a session: timeout milliseconds 8 (-1 for none),
 /// wait milliseconds 8 (-1 for none). S2 and S3, keep and close one: session 8, wait milliseconds 8. C1, a cancellation: cancellation id 8.
-/// T1, the span that a command of a session belongs to: session 8, serial 8, trace id 16, span id 8, as W3C's Trace Context has them. Q1:
-/// consistency 1, timeout 8, request. A1: a proposal's answer (kind 1 and its fields). R1: applied index 8, result. R2: leader 4, can retry
-/// 1, reason. B1 and B2: batches of such requests and answers, for any streams of a node.
+/// Q1: consistency 1, timeout 8, request. A1: a proposal's answer (kind 1 and its fields). R1: applied index 8, result. R2: leader 4, can
+/// retry 1, reason. B1 and B2: batches of such requests and answers, for any streams of a node.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientMessageSerializer : SerializerWithStringManifest
@@ -24,7 +22,6 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
     internal const int Id = 4713;
 
     private const byte FlagForward = 1;
-    private const int TraceSize = 40;
 
     /// <summary>Created by the extension, or by Akka when bound in HOCON.</summary>
     /// <param name="system">The actor system.</param>
@@ -46,7 +43,6 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
         Propose { CancellationId: 0 } => "P1",
         Propose => "P2",
         CancelProposal => "C1",
-        ClientTrace => "T1",
         Query => "Q1",
         ProposalAnswer => "A1",
         ReadCompleted => "R1",
@@ -92,13 +88,6 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
                 bytes = new byte[8];
                 BinaryPrimitives.WriteUInt64LittleEndian(bytes, cancel.CancellationId);
                 return bytes;
-            case ClientTrace trace:
-                bytes = new byte[TraceSize];
-                BinaryPrimitives.WriteUInt64LittleEndian(bytes, trace.Command.Session);
-                BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(8), trace.Command.Serial);
-                trace.Span.TraceId.CopyTo(bytes.AsSpan(16, 16));
-                trace.Span.SpanId.CopyTo(bytes.AsSpan(32, 8));
-                return bytes;
             case Query query:
                 bytes = new byte[9 + query.Request.Length];
                 bytes[0] = (byte)query.Consistency;
@@ -141,8 +130,6 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
                 return new CloseSession(BinaryPrimitives.ReadUInt64LittleEndian(bytes), Timeout(BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(8))));
             case "C1" when bytes.Length == 8:
                 return new CancelProposal(BinaryPrimitives.ReadUInt64LittleEndian(bytes));
-            case "T1" when bytes.Length >= TraceSize:
-                return ReadTrace(bytes);
             case "Q1" when bytes.Length >= 9 && bytes[0] <= (byte)ReadConsistency.Stale:
                 return new Query(bytes.AsMemory(9), (ReadConsistency)bytes[0], Timeout(BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(1))));
             case "B1":
@@ -204,10 +191,6 @@ public sealed class ClientMessageSerializer : SerializerWithStringManifest
         new Term(BinaryPrimitives.ReadInt64LittleEndian(bytes.Span[8..])),
         (bytes.Span[16] & FlagForward) != 0,
         Timeout(BinaryPrimitives.ReadInt64LittleEndian(bytes.Span[17..])));
-
-    private static ClientTrace ReadTrace(ReadOnlySpan<byte> bytes) => new(
-        new SessionSerial(BinaryPrimitives.ReadUInt64LittleEndian(bytes), BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..])),
-        ReadSpan(bytes[16..]));
 
     private static byte[] WriteSession(long what, TimeSpan? wait)
     {

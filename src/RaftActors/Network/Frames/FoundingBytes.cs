@@ -5,7 +5,7 @@ namespace RaftActors.Internal.Network.Frames;
 
 /// <summary>
 /// A founding record, little-endian: node 4, flags 1 (1 exact, 2 joins), length of the membership 4, membership. It is a trailing field of
-/// I1, S1 and introductions, which older releases skip.
+/// I1, S1 and introductions.
 /// </summary>
 internal static class FoundingBytes
 {

@@ -11,7 +11,7 @@ namespace RaftActors.Remoting;
 public readonly record struct FrameIdentity(ulong Incarnation, Generation Generation)
 {
     /// <summary>
-    /// Which stream the member belongs to. It is in the header of every frame; older versions write 0 there and ignore it.
+    /// Which stream the member belongs to. It is in the header of every frame.
     /// </summary>
     public StreamIdentity Stream { get; init; }
 

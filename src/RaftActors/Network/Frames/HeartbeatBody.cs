@@ -9,15 +9,13 @@ internal readonly record struct AliveMember(StreamId Stream, NodeId From, NodeId
 /// <summary>One frame of a node heartbeat.</summary>
 /// <param name="Members">Those that it speaks for.</param>
 /// <param name="AreActive">They are not quiesced.</param>
-/// <param name="Interval">
-/// How often its sender needs one. Null unless it speaks for active members too, which releases up to 0.3.0 never do.
-/// </param>
+/// <param name="Interval">How often its sender needs one. Null unless it speaks for active members too.</param>
 internal sealed record NodeHeartbeat(IReadOnlyList<AliveMember> Members, bool AreActive, TimeSpan? Interval);
 
 /// <summary>
 /// The body of a node heartbeat, little-endian: for each stream 4, member 4, its peer 4, identity of the stream 4, term 8. The header names
 /// the first of them. Its field accepted is <see cref="NodeHeartbeat.AreActive"/>, and its index is
-/// <see cref="NodeHeartbeat.Interval"/> in milliseconds, or 0; releases up to 0.3.0 ignore both.
+/// <see cref="NodeHeartbeat.Interval"/> in milliseconds, or 0.
 /// </summary>
 internal static class HeartbeatBody
 {

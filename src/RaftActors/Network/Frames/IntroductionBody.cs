@@ -8,11 +8,11 @@ namespace RaftActors.Internal.Network.Frames;
 /// <summary>
 /// The body of an introduction, little-endian, extend-only: context 8, flags 1 (1 asks), reserved 1, number of members 2, and for each id 4, the entry that took it in (term 8, index 8), incarnation 8.
 /// With flag 2 there follow the identity in the sender's log 4, the length of its membership 4 and that membership; with flag 4 then its
-/// founding record (<see cref="FoundingBytes"/>). Older releases skip both. Flag 8 is a veto of the founding.
+/// founding record (<see cref="FoundingBytes"/>). Flag 8 is a veto of the founding.
 /// </summary>
 /// <remarks>
 /// An empty sender sets flag 16 to say that it compares files to import. With flag 32 it is set to import one. Its membership is then
-/// written as empty, so that releases up to 0.7.0 do not found the stream with it, and the real one follows with its length. With flag 64
+/// written as empty, so that release 0.7.0 does not found the stream with it, and the real one follows with its length. With flag 64
 /// its file comes last: fingerprint 8, version 4, rows 8.
 /// </remarks>
 internal static class IntroductionBody

@@ -198,8 +198,8 @@ internal static class PeerBody
 
     /// <summary>
     /// Encodes an append reply that, if it is an accepted one, also announces what this member supports: it takes appends without a
-    /// destination, and reads compressed data. <paramref name="run"/> is a random number that changes when this member restarts, so that
-    /// the leader notices that; see <see cref="SenderRunOf"/>.
+    /// destination, and reads compressed data. A leader of release 0.7.0 sends neither without that. <paramref name="run"/> is a random
+    /// number that changes when this member restarts, so that the leader notices that; see <see cref="SenderRunOf"/>.
     /// </summary>
     public static PeerFrame EncodeWithAbilities(
         AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity, int run = 0) =>
@@ -207,23 +207,9 @@ internal static class PeerBody
 
     /// <summary>
     /// Reads the sender's run from the body of an accepted append reply: a positive number, in the upper half of the flags, that changes
-    /// when the sender restarts. Releases up to 0.2.0, which do not read <see cref="PeerFrameType.Replica"/> frames, send 0.
+    /// when the sender restarts.
     /// </summary>
     public static int SenderRunOf(ReadOnlySpan<byte> reply) => BinaryPrimitives.ReadInt32LittleEndian(reply[20..]);
-
-    /// <summary>
-    /// Returns whether the sender of an accepted append reply takes appends without a destination, which lets the leader send one frame to
-    /// several followers. <paramref name="reply"/> is the body, already validated.
-    /// </summary>
-    public static bool TakesUnaddressed(ReadOnlySpan<byte> reply) =>
-        (BinaryPrimitives.ReadInt64LittleEndian(reply[16..]) & FlagTakesUnaddressed) != 0;
-
-    /// <summary>
-    /// Returns whether the sender of an accepted append reply can read compressed data. <paramref name="reply"/> is the body, already
-    /// validated.
-    /// </summary>
-    public static bool ReadsCompressed(ReadOnlySpan<byte> reply) =>
-        (BinaryPrimitives.ReadInt64LittleEndian(reply[16..]) & FlagReadsCompressed) != 0;
 
     /// <summary>Writes the fixed fields at the start of an append's body: token, previous term, commit index and batch count.</summary>
     private static void WriteAppendFields(AppendEntries append, Span<byte> body)
@@ -323,7 +309,6 @@ internal static class PeerBody
     /// Encodes a follower's reply to an append. The header has the follower's current index, and whether it has accepted. The body has the
     /// token 8, and then either the applied index 8 and flags 8 if it has accepted, or the conflict hint's term 8 and index 8 if not.
     /// </summary>
-    /// <remarks>Older nodes take the applied index and the flags for a conflict hint, which they ignore in an accepted reply.</remarks>
     private static PeerFrame EncodeAppendReply(
         AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity,
         bool takesUnaddressed = false, int run = 0)

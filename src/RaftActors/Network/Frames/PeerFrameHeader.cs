@@ -13,7 +13,7 @@ namespace RaftActors.Remoting;
 /// marker 1, type 1, source node 4, destination node 4, term 8, index 8, accepted 1, body length 4, flags 1,
 /// identity of the stream 3, CRC32C 4
 /// </code>
-/// Older versions write 0 as the <see cref="StreamIdentity"/>, and ignore it. The CRC covers the whole frame, with its own field as zero.
+/// The CRC covers the whole frame, with its own field as zero.
 /// Flag 0x80 adds the stream's id, 4 bytes; without it, the stream is 0. Flag 0x40 adds the sender's identity after that: incarnation 8,
 /// generation 8 (<see cref="Generation.Value"/>); without it both are 0, which means unknown. An append may have destination 0. It is then
 /// for whichever member of the stream the receiving node runs, so that the same frame may go to several.
@@ -61,7 +61,7 @@ public readonly record struct PeerFrameHeader(
     /// <summary>The header flag which says that the header ends with the sender's incarnation and generation.</summary>
     private const byte FlagIdentity = 0x40;
 
-    /// <summary>The header flag of a rehearsal's members. Earlier releases refuse it, and so cannot join one and run its jobs.</summary>
+    /// <summary>The header flag of a rehearsal's members. Release 0.7.0 refuses it, and so cannot join one and run its jobs.</summary>
     private const byte FlagRehearsal = 0x20;
 
     /// <summary>The bytes of the sender's identity in a header: 8 for its incarnation, and 8 for its generation.</summary>

@@ -78,6 +78,6 @@ public enum PeerFrameType : byte
     /// <summary>Frames of several streams in one; only over Akka.Remote, and for nodes that have shown that they read it.</summary>
     Bundle = 23,
 
-    /// <summary>State machine versions, state hashes, skipped entries and rebuilds. Releases up to 0.2.0 do not read it.</summary>
+    /// <summary>State machine versions, state hashes, skipped entries and rebuilds.</summary>
     Replica = 29,
 }

@@ -14,10 +14,10 @@ namespace RaftActors.Remoting;
 /// </remarks>
 internal sealed record RequestBatch(byte[] Bytes) : IDeadLetterSuppression
 {
-    /// <summary>The child of <c>/user/raft</c> that takes batches. Part of the wire format: releases up to 0.3.0 have none.</summary>
+    /// <summary>The child of <c>/user/raft</c> that takes batches. Part of the wire format.</summary>
     public const string Recipient = "clients";
 
-    /// <summary>A node that has this child too reads flags 8 to 32, and kinds 4 and 5. Part of the wire format, since 0.5.0.</summary>
+    /// <summary>A client sends batches only to a node that has this child too. Part of the wire format.</summary>
     public const string Extensions = "client-extensions";
 
     public const int HeaderSize = 12;

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Administration;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Operations.Backup;
@@ -48,36 +47,15 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
     {
         AdminReply begun = await AskAsync($"backup begin {(streams is null ? "cluster" : string.Join(',', streams))}", cancellationToken)
             .ConfigureAwait(false);
-        if (streams is null && IsUsage(begun, "allowed: backup begin all|STREAM"))
-        {
-            // A node of release 0.3.0 backs up only its own streams.
-            ClusterBackup cluster = new(system, node, timeout) { OnCopying = onCopying };
-            await cluster.WriteAsync(to, cancellationToken).ConfigureAwait(false);
-            return;
-        }
-
         await ReceiveAsync(begun, to, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Downloads the backup of one stream by its name or id, from wherever in the cluster it runs.</summary>
-    /// <returns>False, with nothing written, if the node does not know that request: its release is 0.4.0 or earlier.</returns>
-    public async Task<bool> TryRunNamedAsync(string stream, PipeWriter to, CancellationToken cancellationToken)
+    public async Task RunNamedAsync(string stream, PipeWriter to, CancellationToken cancellationToken)
     {
         AdminReply begun = await AskAsync($"backup begin named {Uri.EscapeDataString(stream)}", cancellationToken).ConfigureAwait(false);
-        if (IsUsage(begun, "allowed: "))
-        {
-            return false;
-        }
-
         await ReceiveAsync(begun, to, cancellationToken).ConfigureAwait(false);
-        return true;
     }
-
-    /// <summary>
-    /// True if the node has refused a request with a usage text that starts this way, as an older release does with a new request.
-    /// </summary>
-    private static bool IsUsage(AdminReply reply, string start) =>
-        reply is { Accepted: false, Lines: [var usage] } && usage.StartsWith(start, StringComparison.Ordinal);
 
     /// <summary>
     /// Reads all chunks of the backup that the node has begun, checks that none is lost, and writes them to a pipe. At the end, also after
@@ -87,9 +65,7 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
     {
         if (begun is not { Accepted: true, Lines: [var id, ..] })
         {
-            string reason = await HasBackupsAsync(cancellationToken).ConfigureAwait(false)
-                ? string.Join(' ', begun.Lines)
-                : "its release of RaftActors has no backups";
+            string reason = string.Join(' ', begun.Lines);
             throw new NodeUnreachableException($"{node} refused: {reason.TrimEnd('.')}.") { HasAnswered = true };
         }
 
@@ -128,13 +104,6 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             return state == BackupRequests.Last;
         }
     }
-
-    /// <summary>
-    /// Asks the node's status whether its release supports backups, to explain a refusal. True also if the status does not say.
-    /// </summary>
-    private async Task<bool> HasBackupsAsync(CancellationToken cancellationToken) =>
-        await AskAsync(AdminRequest.Status, cancellationToken).ConfigureAwait(false) is not { Accepted: true, Lines: [var first, ..] }
-        || MemberReport.TryRead(first) is not { HasBackups: false };
 
     /// <summary>Sends one operator request to the node. The timeout allows for the time that the node may hold back a long poll.</summary>
     private Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken) =>

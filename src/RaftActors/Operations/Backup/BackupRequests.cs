@@ -8,11 +8,11 @@ namespace RaftActors.Internal.Operations.Backup;
 
 /// <summary>Serves the download of a backup from this node, as a <see cref="LongRequest"/>. Thread-safe.</summary>
 /// <remarks>
-/// <c>backup begin all|STREAM,..</c> is answered with an id. <c>backup read ID BYTES</c> is answered with the next bytes of the file as
+/// <c>backup begin cluster|STREAM,..</c> is answered with an id. <c>backup read ID BYTES</c> is answered with the next bytes of the file as
 /// the reply's data, and two lines: their offset, and <c>more</c> or <c>last</c>. The data is empty while the node prepares a stream.
 /// Such a reply may have a third line, which tells the operator how the copy of a state on disk proceeds.
-/// <c>backup end ID</c> releases the backup, complete or not. Listed streams must run on this node. <c>cluster</c> in place of <c>all</c>
-/// also stands for all streams of the cluster, but lets the file lack some, which tools of release 0.3.0 would not notice.
+/// <c>backup end ID</c> releases the backup, complete or not. Listed streams must run on this node. <c>cluster</c> stands for all
+/// streams of the cluster, and lets the file lack some, which its end record lists.
 /// <c>backup begin named NAME</c> takes one stream from wherever it runs; the name or id is escaped as in a URL.
 /// </remarks>
 internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
@@ -60,13 +60,13 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         {
             return words switch
             {
-                ["begin", "all" or "cluster"] => OpenCluster(only: null, mayHaveGaps: words[1] == "cluster"),
-                ["begin", "named", var name] => OpenCluster(Uri.UnescapeDataString(name), mayHaveGaps: false),
+                ["begin", "cluster"] => OpenCluster(only: null),
+                ["begin", "named", var name] => OpenCluster(Uri.UnescapeDataString(name)),
                 ["begin", var list] when TryReadIds(list) is { } ids => Open(onCopying => Source(ids, onCopying).WriteAsync),
                 ["read", var id, var size] when AdminWords.Number<int>(size) is > 0 and int bytes =>
                     await ReadAsync(id, bytes).ConfigureAwait(false),
                 ["end", var id] => Downloads.Close(id),
-                _ => AdminWords.Refusal($"allowed: {Verb} begin cluster|all|STREAM,..; {Verb} read ID BYTES; {Verb} end ID"),
+                _ => AdminWords.Refusal($"allowed: {Verb} begin cluster|STREAM,..; {Verb} read ID BYTES; {Verb} end ID"),
             };
         }
         catch (BackupException e)
@@ -83,11 +83,10 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     }
 
     /// <summary>
-    /// Begins a download that collects streams from the whole cluster: all of them, or only the one with this name or id. If a stream
-    /// cannot be copied, the download fails, unless <c>mayHaveGaps</c> lets the backup list that stream as missing.
+    /// Begins a download that collects streams from the whole cluster: all of them, or only the one with this name or id.
     /// </summary>
-    private AdminReply OpenCluster(string? only, bool mayHaveGaps) =>
-        Open(onCopying => new ClusterBackup(system, streams) { Only = only, MayHaveGaps = mayHaveGaps, OnCopying = onCopying }.WriteAsync);
+    private AdminReply OpenCluster(string? only) =>
+        Open(onCopying => new ClusterBackup(system, streams) { Only = only, OnCopying = onCopying }.WriteAsync);
 
     /// <summary>Begins a download, and replies with its id, or refuses if too many are open.</summary>
     /// <param name="create">Creates the backup's producer, given the callback for its progress texts.</param>

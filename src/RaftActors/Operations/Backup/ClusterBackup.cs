@@ -12,10 +12,7 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </remarks>
 internal sealed class ClusterBackup
 {
-    /// <summary>
-    /// How long a backup that runs on a node waits for another node's answer. A backup that runs in an operator's tool uses it as the time
-    /// for which it retries streams that cannot be copied.
-    /// </summary>
+    /// <summary>How long the backup waits for another node's answer.</summary>
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The pause before the streams that could not be copied are tried again. It doubles after each round.</summary>
@@ -39,13 +36,13 @@ internal sealed class ClusterBackup
     private readonly TimeSpan _retryTimeout;
 
     /// <summary>
-    /// The catalogs that this node runs; empty in an operator's tool. They tell which streams a catalog has created (its tenants), so that
-    /// those are copied after their catalog.
+    /// The catalogs that this node runs. They tell which streams a catalog has created (its tenants), so that those are copied after their
+    /// catalog.
     /// </summary>
     private readonly IReadOnlyList<CatalogKey> _localCatalogs;
 
-    /// <summary>The declared streams that this node has not started yet or has stopped for its shutdown; null in a tool.</summary>
-    private readonly AbsentStreams? _absent;
+    /// <summary>The declared streams that this node has not started yet or has stopped for its shutdown.</summary>
+    private readonly AbsentStreams _absent;
 
     /// <summary>The streams that belong in the backup, as far as they are known, each with what has become of it.</summary>
     private readonly SortedDictionary<StreamId, WantedStream> _wanted = [];
@@ -72,17 +69,6 @@ internal sealed class ClusterBackup
         _absent = streams.Environment.Absent;
     }
 
-    /// <summary>
-    /// Creates a backup that runs in an operator's tool, because the given node has release 0.3.0 and backs up only its own streams.
-    /// </summary>
-    public ClusterBackup(ActorSystem system, Address node, TimeSpan timeout)
-    {
-        _survey = new(system, null, node, timeout);
-        _clock = new RaftClock(system.Scheduler, calendar: false);
-        _retryTimeout = NodeTimeout;
-        _localCatalogs = [];
-    }
-
     /// <summary>What has become of a wanted stream: not copied yet, copied, deleted before its turn, or given up.</summary>
     private enum Outcome
     {
@@ -91,12 +77,6 @@ internal sealed class ClusterBackup
         Deleted,
         Missing,
     }
-
-    /// <summary>
-    /// True if the backup may lack streams, which its end record then lists. False makes it fail instead, for a reader that would not
-    /// notice.
-    /// </summary>
-    public bool MayHaveGaps { get; init; } = true;
 
     /// <summary>
     /// The name or id of the only stream to back up; null for all. A tenant's catalog, which says where it runs, is included.
@@ -129,7 +109,7 @@ internal sealed class ClusterBackup
         }
 
         MissingStream[] missing = [.. StreamsWith(Outcome.Missing).Select(s => new MissingStream(s.Id, s.Name, WhyMissing(s)))];
-        if (!StreamsWith(Outcome.Copied).Any() || (missing.Length > 0 && !MayHaveGaps))
+        if (!StreamsWith(Outcome.Copied).Any() || (missing.Length > 0 && Only is not null))
         {
             if (missing is [var first, ..])
             {
@@ -148,10 +128,10 @@ internal sealed class ClusterBackup
     /// </summary>
     private async Task FirstSurveyAsync(CancellationToken cancellation)
     {
-        string[] absent = _absent?.Names ?? [];
+        string[] absent = _absent.Names;
         await _survey.RefreshAsync(cancellation).ConfigureAwait(false);
         IEnumerable<string> found = _survey.Streams.Select(s => s.Name ?? $"{s.Stream}");
-        if (Only is null && absent.Union(_absent?.Names ?? []).Except(found).FirstOrDefault() is { } name)
+        if (Only is null && absent.Union(_absent.Names).Except(found).FirstOrDefault() is { } name)
         {
             throw new BackupException($"Stream {name} cannot be backed up now: {AbsentStreams.Cause}, and no other that answers runs it.");
         }

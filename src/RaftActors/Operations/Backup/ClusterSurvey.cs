@@ -9,14 +9,14 @@ using RaftActors.Internal.Operations.Nodes;
 namespace RaftActors.Internal.Operations.Backup;
 
 /// <summary>
-/// Finds out which nodes run which streams, and fetches a stream from one of them. It uses only requests that release 0.3.0 knows, and
-/// that a member's certificate allows.
+/// Finds out which nodes run which streams, and fetches a stream from one of them. It uses only requests that a member's
+/// certificate allows.
 /// </summary>
 /// <param name="system">The actor system that asks.</param>
-/// <param name="local">The streams of this node; null in a tool.</param>
-/// <param name="first">The node to begin with: this one, or the one that the tool was given.</param>
+/// <param name="local">The streams of this node.</param>
+/// <param name="self">This node's address.</param>
 /// <param name="timeout">How long a node may be silent.</param>
-internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Address first, TimeSpan timeout)
+internal sealed class ClusterSurvey(ActorSystem system, RaftStreams local, Address self, TimeSpan timeout)
 {
     /// <summary>
     /// The nodes that did not answer or belong to another cluster, and have been logged as left out, so that each is logged once.
@@ -44,18 +44,15 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
     }
 
     /// <summary>
-    /// Asks the first node, and then all other known nodes at once, which streams they run. A node that does not answer, or belongs to
+    /// Asks this node, and then all other known nodes at once, which streams they run. A node that does not answer, or belongs to
     /// another cluster, is left out and logged.
     /// </summary>
-    /// <exception cref="NodeUnreachableException">The node that a tool was given does not answer.</exception>
     public async Task RefreshAsync(CancellationToken cancellation)
     {
         AdminChannel admin = new(system);
-        SurveyedReplica[] own = await (local is null ? AskAsync(admin, first, cancellation) : AskSelfAsync(local, cancellation))
-            .ConfigureAwait(false);
-        NodeId self = local?.NodeId ?? own.FirstOrDefault()?.Node ?? NodeId.None;
+        SurveyedReplica[] own = await AskSelfAsync(cancellation).ConfigureAwait(false);
         ILookup<NodeId, Address> peers =
-            _directory.PeersOf(self).Where(_ => first.HasGlobalScope).ToLookup(m => m.Id, m => PeerAddress.Resolve(m.Address, first));
+            _directory.PeersOf(local.NodeId).Where(_ => self.HasGlobalScope).ToLookup(m => m.Id, m => PeerAddress.Resolve(m.Address, self));
         (SurveyedReplica[] Replicas, string? Problem)[] answers =
             await Task.WhenAll(peers.Select(addresses => AskAsync(admin, addresses.Distinct(), own, cancellation))).ConfigureAwait(false);
         foreach ((NodeId peer, (_, string? problem)) in peers.Select(addresses => addresses.Key).Zip(answers))
@@ -76,13 +73,13 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
     public Task FetchAsync(SurveyedReplica replica, PipeWriter to, Action<string?>? onCopying, CancellationToken cancellation) =>
         replica.Address is { } node
             ? new BackupDownload(system, node, timeout, onCopying).RunAsync([replica.Stream], to, cancellation)
-            : local!.Backups.Source([replica.Stream], onCopying).WriteAsync(to, cancellation);
+            : local.Backups.Source([replica.Stream], onCopying).WriteAsync(to, cancellation);
 
     /// <summary>Lists this node's own replicas, and learns the addresses of their other members.</summary>
-    private async Task<SurveyedReplica[]> AskSelfAsync(RaftStreams streams, CancellationToken cancellation)
+    private async Task<SurveyedReplica[]> AskSelfAsync(CancellationToken cancellation)
     {
-        IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellation).ConfigureAwait(false);
-        Learn(NodeDirectory.Of(streams, all.SelectMany(s => s.Membership.Members)).Entries);
+        IReadOnlyList<StreamStatus> all = await local.ProbeAsync(cancellation).ConfigureAwait(false);
+        Learn(NodeDirectory.Of(local, all.SelectMany(s => s.Membership.Members)).Entries);
         return [.. all.Select(s => new SurveyedReplica(MemberReport.Of(s), null))];
     }
 

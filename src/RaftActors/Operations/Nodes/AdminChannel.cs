@@ -49,19 +49,12 @@ internal sealed class AdminChannel(ActorSystem system)
         }
     }
 
-    /// <summary>The status for whatever polls: the node computes no state hash, unless its release always does.</summary>
+    /// <summary>The status for whatever polls: the node computes no state hash.</summary>
     public async Task<IReadOnlyList<string>> ProbeAsync(
         string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken)
     {
         await ReachAsync(nodeAddress, systemName, timeout, "", cancellationToken).ConfigureAwait(false);
-        try
-        {
-            return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Probe, timeout, cancellationToken).ConfigureAwait(false);
-        }
-        catch (NodeUnreachableException e) when (e.HasAnswered)
-        {
-            return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
-        }
+        return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Probe, timeout, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Asks one node. If it names a leader, it is asked to relay: the leader's address may mean nothing on this network.</summary>
@@ -74,8 +67,7 @@ internal sealed class AdminChannel(ActorSystem system)
             string relay = LeaderRelay.Request(verb, timeout);
             AdminReply reply =
                 await SendAsync(nodeAddress, systemName, relay, timeout + (2 * AnswerMargin), cancellationToken).ConfigureAwait(false);
-            answer = LeaderRelay.AnswerOf(reply)
-                ?? await FollowLeaderAsync(leader, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
+            answer = LeaderRelay.AnswerOf(LinesOf(AddressOf(nodeAddress, systemName), reply));
         }
 
         return OperatorAnswer.Read(answer);

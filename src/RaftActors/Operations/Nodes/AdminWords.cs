@@ -14,10 +14,6 @@ internal static class AdminWords
 
     public static AdminReply Refusal(string reason) => new(false, [reason]);
 
-    /// <summary>Whether a node has refused a request that it does not know, in the words of any release.</summary>
-    public static bool IsNotKnown(AdminReply reply) =>
-        reply is { Accepted: false, Lines: [var line] } && line.Contains("' is not known", StringComparison.Ordinal);
-
     /// <summary>Null unless the word consists of digits, and fits the type.</summary>
     public static T? Number<T>(string word)
         where T : struct, INumberBase<T> => T.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out T number) ? number : null;

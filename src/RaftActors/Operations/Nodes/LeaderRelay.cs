@@ -15,14 +15,10 @@ internal static class LeaderRelay
 
     public static string Request(string verb, TimeSpan timeout) => $"{Verb} {MembershipWords.Milliseconds(timeout)} {verb}";
 
-    /// <summary>The leader's answer; null if the node is of a release that does not relay.</summary>
+    /// <summary>The leader's answer, from the lines of the node's reply.</summary>
     /// <exception cref="NodeUnreachableException">The leader refused, or did not answer the node.</exception>
-    public static string? AnswerOf(AdminReply reply) => reply switch
-    {
-        { Accepted: false } => null,
-        { Lines: [var kind, var reason] } => throw new NodeUnreachableException(reason) { HasAnswered = kind == Refused },
-        _ => reply.Lines[0],
-    };
+    public static string AnswerOf(IReadOnlyList<string> lines) =>
+        lines is [var kind, var reason] ? throw new NodeUnreachableException(reason) { HasAnswered = kind == Refused } : lines[0];
 
     public static async Task<AdminReply> RunAsync(ExtendedActorSystem system, string verb, TimeSpan timeout)
     {

@@ -95,7 +95,7 @@ internal static class MembershipWords
 
     private static string Number(int? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
 
-    // Left out where there is none: older versions know no groups.
+    // Left out where there is none.
     private static string Place(int? group) => group is null ? string.Empty : " " + Number(group);
 
     private static string Groups(QuorumRule rule) => rule.RequiredGroups.IsEmpty ? "-" : string.Join(',', rule.RequiredGroups);

@@ -99,9 +99,7 @@ internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames nam
         { Origin: null } =>
             (Silence.Unresponsive, ": it accepts connections but sends no handshake, so it is frozen or not an Akka.NET node"),
         not null when _foundNoActor => (Silence.Unresponsive, ": its actor system does not run RaftActors, or is still starting"),
-        not null => (
-            Silence.Unresponsive,
-            ": it is connected but silent, so it is overloaded or answers only by dialling back, as release 0.2.0 does"),
+        not null => (Silence.Unresponsive, ": it is connected but silent, so it is probably overloaded"),
         _ when _table is null => (Silence.NoConnection, ""),
         _ when _table.FailureOf(_endpoint) is { } failure => (failure.Cause, $": {Trim(failure.Reason)}"),
         _ => (Silence.NoConnection, ": no connection was established, so the host is down or frozen, or a firewall drops the packets"),

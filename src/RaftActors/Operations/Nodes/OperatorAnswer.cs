@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Operations.Nodes;
@@ -55,28 +54,9 @@ internal sealed record OperatorAnswer(
         _ => new RecoveryOutcomeUnknown(Why),
     };
 
-    private StreamMembership ReadMembership() => Members is null
-        ? ReadWords(Membership ?? string.Empty)
-        : new StreamMembership(
-            [.. Members.Select(member => member.ToMember())],
-            quorum: new QuorumRule { Commit = CommitQuorum, Election = ElectionQuorum, RequiredGroups = [.. RequiredGroups ?? []] });
-
-    /// <summary>A node of an older version says it in words only: then the members have no addresses.</summary>
-    private static StreamMembership ReadWords(string text)
-    {
-        string[] words = text.Split(' ');
-        ImmutableArray<NodeId> loggers = Ids("loggers");
-        return new StreamMembership(
-        [
-            .. Ids("voters").Select(id => new Member(id, loggers.Contains(id) ? MemberKind.LogOnly : MemberKind.Voter, string.Empty)),
-            .. Ids("learners").Select(id => new Member(id, MemberKind.Learner, string.Empty)),
-        ]);
-
-        ImmutableArray<NodeId> Ids(string kind) =>
-            Array.IndexOf(words, kind) is >= 0 and var at && at + 1 < words.Length && RecoveryWords.TrySurvivors(words[at + 1], out var ids)
-                ? ids
-                : [];
-    }
+    private StreamMembership ReadMembership() => new(
+        [.. (Members ?? []).Select(member => member.ToMember())],
+        quorum: new QuorumRule { Commit = CommitQuorum, Election = ElectionQuorum, RequiredGroups = [.. RequiredGroups ?? []] });
 
     private static T Word<T>(string? word, T otherwise)
         where T : struct, Enum => Enum.TryParse(word, ignoreCase: true, out T known) ? known : otherwise;

@@ -7,14 +7,14 @@ namespace RaftActors.Internal.Operations.Nodes;
 /// <summary>Survivors and what they report, as words of a request: <c>1,2</c> and <c>2:LASTTERM:LASTINDEX:COMMITTERM:COMMITINDEX,...</c>; a dash for none.</summary>
 internal static class RecoveryWords
 {
-    // Ends the report of a survivor that reads gaps. Tools up to 0.3.0 never say so, and nodes up to 0.3.0 refuse it.
+    // Ends a survivor's report. Without it, a node of release 0.7.0 would recover without a new epoch.
     private const string ReadsGaps = ":gaps";
 
     public static string Write(IEnumerable<NodeId> survivors) => string.Join(',', survivors.Select(id => id.Value.ToString(CultureInfo.InvariantCulture)));
 
     public static string Write(IReadOnlyCollection<SurvivorReport> reports) => reports.Count == 0 ? "-" : string.Join(',', reports.Select(r =>
         string.Create(CultureInfo.InvariantCulture, $"{r.Id.Value}:{r.Last.Term.Value}:{r.Last.Index.Value}:{r.Committed.Term.Value}:{r.Committed.Index.Value}")
-        + (r.IsOlderRelease ? string.Empty : ReadsGaps)));
+        + ReadsGaps));
 
     /// <summary>Where survivors are: <c>1=HOST:PORT,2=HOST:PORT</c>.</summary>
     public static string Write(IReadOnlyDictionary<NodeId, string> places) => string.Join(',', places.OrderBy(p => p.Key).Select(p => $"{p.Key}={p.Value}"));
@@ -48,10 +48,14 @@ internal static class RecoveryWords
 
     private static SurvivorReport? ReportOf(string item)
     {
-        bool readsGaps = item.EndsWith(ReadsGaps, StringComparison.Ordinal);
-        long?[] numbers = [.. (readsGaps ? item[..^ReadsGaps.Length] : item).Split(':').Select(AdminWords.Number<long>)];
+        if (!item.EndsWith(ReadsGaps, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        long?[] numbers = [.. item[..^ReadsGaps.Length].Split(':').Select(AdminWords.Number<long>)];
         return numbers is [long id, long lastTerm, long last, long commitTerm, long commit]
-            ? new SurvivorReport(new NodeId((uint)id), EntryOf(lastTerm, last), EntryOf(commitTerm, commit)) { IsOlderRelease = !readsGaps }
+            ? new SurvivorReport(new NodeId((uint)id), EntryOf(lastTerm, last), EntryOf(commitTerm, commit))
             : null;
 
         static EntryId EntryOf(long term, long index) => new(new Term(term), new LogIndex(index));

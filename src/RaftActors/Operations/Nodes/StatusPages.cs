@@ -7,10 +7,8 @@ using RaftActors.Internal.Host;
 namespace RaftActors.Internal.Operations.Nodes;
 
 /// <summary>
-/// The status of all streams of a node, in replies that fit into a frame of Akka.Remote. The request <c>status</c> gives the first page, as
-/// it always did; a page that is not the last ends with a JSON object of its own that names the stream to go on with: <c>status 156</c>. So
-/// an older client gets what fits, and is told that there is more; and an older node, whose only page is the whole, is asked nothing that
-/// it does not know.
+/// The status of all streams of a node, in replies that fit into a frame of Akka.Remote. The request <c>status</c> gives the first page.
+/// A page that is not the last ends with a JSON object of its own that names the stream to go on with: <c>status 156</c>.
 /// </summary>
 internal static class StatusPages
 {

@@ -14,7 +14,7 @@ internal sealed record StreamPlace(string Id, string Label, bool IsLeader, strin
             string.Join(' ', ClusterIdentities.Of(node, found))]
         : []);
 
-    /// <summary>Null if the node does not run the stream, or refuses, as releases up to 0.4.0 do.</summary>
+    /// <summary>Null if the node does not run the stream, or refuses.</summary>
     public static StreamPlace? Read(AdminReply? reply) =>
         reply is { Accepted: true, Lines: [var id, var label, var role, var identities, ..] }
             ? new(id, label, role == Leads, identities.Split(' '))

@@ -33,7 +33,7 @@ internal static class AdminVerbs
     public const string Tune = "tune";
     public const string Recover = "recover";
 
-    /// <summary>Followed by <c>within MS</c>. Older nodes would take a number in second place for a stream.</summary>
+    /// <summary>Followed by <c>within MS</c>.</summary>
     public const string FinalizeDeployment = "finalize";
 
     /// <summary>Answered with a line <c>NODE ADDRESS</c> for each member of a declared stream.</summary>
@@ -42,7 +42,7 @@ internal static class AdminVerbs
     /// <summary>Answered with a line <c>FIRST_ID LAST_ID NAME</c> for each catalog. A node without one refuses.</summary>
     public const string Catalogs = "catalogs";
 
-    /// <summary>Answered with a line for each of the <see cref="AbsentStreams"/>. Releases up to 0.5.0 refuse.</summary>
+    /// <summary>Answered with a line for each of the <see cref="AbsentStreams"/>.</summary>
     public const string Absent = "absent";
 
     /// <summary>Answered with the number of the catalog's replicas that remain on the node.</summary>
@@ -57,7 +57,7 @@ internal static class AdminVerbs
     /// <summary>Has to stand at the end of a request for a recovery.</summary>
     public const string LossAccepted = "LOSS-ACCEPTED";
 
-    /// <summary>Tools up to release 0.3.0 look for these words.</summary>
+    /// <summary>Tools of release 0.7.0 look for the first three of these words.</summary>
     private const string NotKnown = "is not known or not complete";
 
     private const string WithQuorum = "[quorum=COMMIT/ELECTION/GROUP,..|-]";

@@ -36,8 +36,5 @@ internal static class RecoveryPlanner
     private static SurvivorReport LogOf(MemberReport member) => new(
         new NodeId(member.NodeId),
         new EntryId(new Term(member.LastTerm), new LogIndex(member.LastIndex)),
-        member.CommitTerm == 0 ? EntryId.Zero : new EntryId(new Term(member.CommitTerm), new LogIndex(member.Commit)))
-    {
-        IsOlderRelease = !member.ReadsGaps,
-    };
+        member.CommitTerm == 0 ? EntryId.Zero : new EntryId(new Term(member.CommitTerm), new LogIndex(member.Commit)));
 }

@@ -17,10 +17,7 @@ internal sealed class StateCalls(RaftStreams streams)
     /// <summary>The first word of the operator requests that read or change a stream's state, which this class serves.</summary>
     public const string Verb = "state";
 
-    /// <summary>
-    /// An operator's call is dropped once its sender has been silent for this long. A node of release 0.5.0 also counts the time for which
-    /// its own process was frozen.
-    /// </summary>
+    /// <summary>An operator's call is dropped once its sender has been silent for this long.</summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>How many operators' calls this node serves at once. Further ones are refused.</summary>
@@ -51,13 +48,8 @@ internal sealed class StateCalls(RaftStreams streams)
     /// <summary>The operators' calls in progress, by the ids that their senders have chosen.</summary>
     private readonly OpenRequests<OpenStateRequest> _open = new(streams.ActorSystem.Scheduler, MaxOpen, IdleTimeout);
 
-    /// <summary>
-    /// Turns a node's refusal of a <c>state</c> request into a message for the operator. If the node's release does not know the request,
-    /// its refusal is not quoted, because that repeats the request with its data.
-    /// </summary>
-    public static string Explain(string node, AdminReply refusal) => AdminWords.IsNotKnown(refusal)
-        ? $"{node} runs RaftActors 0.4.0 or earlier. Upgrade all nodes."
-        : $"{node} refused: {string.Join(' ', refusal.Lines)}";
+    /// <summary>Turns a node's refusal of a <c>state</c> request into a message for the operator.</summary>
+    public static string Explain(string node, AdminReply refusal) => $"{node} refused: {string.Join(' ', refusal.Lines)}";
 
     /// <summary>
     /// Answers one <c>state</c> request, given its words after the verb: says where a stream runs, or uploads data for a call, starts it,

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Actor.Dsl;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Values;
+using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
@@ -48,6 +49,8 @@ public sealed class NewerClientSpec
             raft => raft.OnPreStart = context =>
             {
                 context.ActorOf(stream => stream.Receive<Query>((query, self) => self.Sender.Tell(Answer(query.Request))), "stream-1");
+                context.ActorOf(a => a.Receive<RequestBatch>((batch, self) => self.Sender.Tell(AnswerAll(batch))), RequestBatch.Recipient);
+                context.ActorOf(Props.Empty, RequestBatch.Extensions);
                 started.SetResult();
             },
             "raft");
@@ -57,6 +60,13 @@ public sealed class NewerClientSpec
 
         Assert.Equal(70, await client.Ask<long>(new StreamQuery(new New.TakingsInCents(10))));
         await Assert.ThrowsAsync<QueryFailedException>(() => client.Ask<long>(new StreamQuery(new New.TakingsInCents(10, true))));
+    }
+
+    private static AnswerBatch AnswerAll(RequestBatch batch)
+    {
+        List<BatchedRequest> requests = [];
+        Assert.True(batch.TryRead(requests, out long first, out _));
+        return AnswerBatch.Of([.. requests.Select((request, i) => new BatchedAnswer(first + i, Answer(request.Data)))]);
     }
 
     private static ReadAnswer Answer(ReadOnlyMemory<byte> query) => query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span)

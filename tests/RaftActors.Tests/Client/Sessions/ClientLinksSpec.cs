@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Dsl;
-using Akka.Event;
 using Akka.Remote;
 using RaftActors.Configuration;
 using RaftActors.Features.Commands;
@@ -33,7 +32,7 @@ public sealed class ClientLinksSpec : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        await StartNodeAsync(readsBatches: true);
+        await StartNodeAsync();
         await UntilBatchesAsync();
     }
 
@@ -48,11 +47,11 @@ public sealed class ClientLinksSpec : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Frames_must_fit_the_smallest_limit_unless_one_command_is_larger()
+    public async Task Frames_must_fit_the_smallest_limit()
     {
-        await SendTogetherAsync([.. Enumerable.Range(0, 100).Select(i => new string('x', i == 40 ? 127_000 : 3000 + i))]);
+        await SendTogetherAsync([.. Enumerable.Range(0, 100).Select(i => new string('x', 3000 + i))]);
 
-        Assert.All(_batches, batch => Assert.True(batch.Bytes <= 31_000 || batch.Requests.Count == 1, $"{batch.Bytes} bytes"));
+        Assert.All(_batches, batch => Assert.True(batch.Bytes <= 31_000, $"{batch.Bytes} bytes"));
         Assert.Contains(_batches, batch => batch.Requests.Count >= 9);
     }
 
@@ -78,41 +77,20 @@ public sealed class ClientLinksSpec : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Late_answer_must_end_a_query_and_an_earlier_release_get_no_new_form()
+    public async Task Late_answer_must_end_a_query()
     {
         List<BatchedAnswer> withheld = [];
         ReadCompleted late = new(new ObjectCodec((ExtendedActorSystem)_system).EncodeQuery(new Say("late")), new(1));
         _onTheWay = batch => AnswerBatch.Of(batch.TryRead(withheld) && withheld.Count > 1 ? [withheld[0] with { Answer = late }] : []);
 
         Assert.Equal(new Say("late"), await _clients[0].Ask<Say>(new StreamQuery(new Say("slow")), Poll.Limit));
-
-        Assert.DoesNotContain(_batches.SelectMany(b => b.Requests), r => r.RunTimeout > TimeSpan.Zero || r.Kind == BatchedKind.Cancel);
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Earlier_release_must_get_no_fragment_and_the_caller_learn_its_limit(bool readsBatches)
-    {
-        await RestartNodeAsync(readsBatches);
-        await _clients[0].ProposeAsync(new Say("connected"));
-        Say large = new(new string('x', 200_000));
-
-        ProposalFailedException refused = await Assert.ThrowsAsync<ProposalFailedException>(() => _clients[0].ProposeAsync(large));
-        QueryFailedException failed =
-            await Assert.ThrowsAsync<QueryFailedException>(() => _clients[0].Ask<Say>(new StreamQuery(large), Poll.Limit));
-
-        Assert.Equal(RefusalCode.EntryTooLarge, Assert.IsType<ProposalRefused>(refused.Answer).Code);
-        Assert.False(failed.Answer.CanRetry);
-        Assert.All([refused.Message, failed.Message], why => Assert.Contains("maximum-frame-size", why, StringComparison.Ordinal));
-        Assert.DoesNotContain(_batches.SelectMany(b => b.Requests), request => request.IsFragment || request.Link != 0);
     }
 
     [Fact]
     public async Task Generated_key_that_is_in_use_must_not_count_as_not_applied()
     {
         StreamClientOptions options = new() { Stream = new(1), Members = [_cluster.Address(1)], Timeout = Poll.Limit };
-        StreamCaller caller = new(typeof(Say), options, new((ExtendedActorSystem)_system)) { MayUseKeys = () => true };
+        StreamCaller caller = new(typeof(Say), options, new((ExtendedActorSystem)_system)) { MayUseKeys = true };
         caller.Start();
         int attempts = 0;
         _onTheWay = batch =>
@@ -133,27 +111,23 @@ public sealed class ClientLinksSpec : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Node_that_is_rolled_back_must_get_no_batch_until_it_is_upgraded_again()
+    public async Task Node_that_does_not_announce_its_gateway_must_get_no_request()
     {
-        await RestartNodeAsync(readsBatches: false);
-        int unreadable = 0;
-        ActorSystem node = _cluster.System(1);
-        node.EventStream.Subscribe(
-            node.ActorOf(a => a.Receive<AllDeadLetters>((letter, _) => unreadable += letter.Message is RequestBatch ? 1 : 0)),
-            typeof(AllDeadLetters));
+        await RestartNodeAsync(isAnnounced: false);
+        _batches.Clear();
+        StreamClientOptions options = new() { Stream = new(1), Members = [_cluster.Address(1)], Timeout = TimeSpan.FromMilliseconds(300) };
+        IActorRef impatient = _system.ActorOf(StreamClient.Props<Say>(_system, options));
 
-        for (int i = 0; i < 20; i++)
-        {
-            Assert.Equal(new Say($"{i}"), await _clients[i % 2].ProposeAsync(new Say($"{i}")));
-        }
+        ProposalFailedException failed = await Assert.ThrowsAsync<ProposalFailedException>(() => impatient.ProposeAsync(new Say("a")));
 
-        Assert.Equal(0, Volatile.Read(ref unreadable));
-        await RestartNodeAsync(readsBatches: true);
+        Assert.True(failed.IsCertainlyNotApplied);
+        Assert.Empty(_batches);
+        await RestartNodeAsync(isAnnounced: true);
         await UntilBatchesAsync();
     }
 
-    private static ProposalCommitted Granted() => new(
-        new(1), new(1), SessionGrant.Encode(new SessionLimits(TimeSpan.FromHours(1), 10, 256, 999), allowsCurrentFormat: true));
+    private static ProposalCommitted Granted() =>
+        new(new(1), new(1), SessionGrant.Encode(new SessionLimits(TimeSpan.FromHours(1), 10, 256, 999)));
 
     private static ProposalCommitted Echoed(ReadOnlyMemory<byte> command) => new(new(2), new(1), command);
 
@@ -177,30 +151,26 @@ public sealed class ClientLinksSpec : IAsyncLifetime
         Assert.Equal(texts, (await Task.WhenAll(calls)).Select(said => said.Text));
     }
 
-    private async Task RestartNodeAsync(bool readsBatches)
+    private async Task RestartNodeAsync(bool isAnnounced)
     {
         TaskCompletionSource lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
         IActorRef listener = _system.ActorOf(a => a.Receive<DisassociatedEvent>((_, _) => lost.TrySetResult()));
         _system.EventStream.Subscribe(listener, typeof(DisassociatedEvent));
         await _cluster.StopAsync(1);
         await lost.Task.WaitAsync(Poll.Limit);
-        await StartNodeAsync(readsBatches);
+        await StartNodeAsync(isAnnounced);
     }
 
-    private Task StartNodeAsync(bool readsBatches)
+    private Task StartNodeAsync(bool isAnnounced = true)
     {
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _cluster.StartSystem(1, RaftSettings.Serializers()).ActorOf(
             raft => raft.OnPreStart = context =>
             {
-                foreach (string name in (string[])["stream-1", "stream-2"])
+                context.ActorOf(a => a.Receive<RequestBatch>((batch, self) => self.Sender.Tell(Answer(batch))), RequestBatch.Recipient);
+                if (isAnnounced)
                 {
-                    context.ActorOf(a => a.ReceiveAny((m, self) => self.Sender.Tell(m is Propose p ? Echoed(p.Data) : Granted())), name);
-                }
-
-                if (readsBatches)
-                {
-                    context.ActorOf(a => a.Receive<RequestBatch>((batch, self) => self.Sender.Tell(Answer(batch))), RequestBatch.Recipient);
+                    context.ActorOf(Props.Empty, RequestBatch.Extensions);
                 }
 
                 started.SetResult();

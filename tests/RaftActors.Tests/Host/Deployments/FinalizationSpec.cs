@@ -377,7 +377,7 @@ public sealed class FinalizationSpec
     }
 
     [Fact]
-    public void Node_of_0_3_0_must_block_and_as_leader_be_told_only_the_finalized_version()
+    public void Silent_node_must_block_and_a_poll_be_told_only_the_finalized_version()
     {
         using Fleet fleet = new(3);
         fleet.Found(1, 1, 2, 3);

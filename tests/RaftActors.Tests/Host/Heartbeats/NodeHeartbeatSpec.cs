@@ -195,16 +195,16 @@ public sealed class NodeHeartbeatSpec : IDisposable
     }
 
     [Fact]
-    public void Node_of_an_earlier_release_must_get_the_heartbeats_of_each_stream()
+    public void Node_whose_node_heartbeats_are_lost_must_get_the_heartbeats_of_each_stream()
     {
-        const uint Old = 3;
+        const uint Cut = 3;
         Term[] terms = Terms();
-        uint[] followed = [.. Streams.Where(stream => _fleet.Leader(stream) != Old)];
+        uint[] followed = [.. Streams.Where(stream => _fleet.Leader(stream) != Cut)];
         int heartbeats = 0;
         _fleet.Local.Network.Rewrite = (from, to, frame) =>
         {
-            heartbeats += to.Value == Old && HeaderOf(frame).Type == PeerFrameType.AppendEntries ? 1 : 0;
-            return HeartbeatBody.IsHeartbeat(frame.Bytes.Span) && (from.Value == Old || to.Value == Old) ? null : frame;
+            heartbeats += to.Value == Cut && HeaderOf(frame).Type == PeerFrameType.AppendEntries ? 1 : 0;
+            return HeartbeatBody.IsHeartbeat(frame.Bytes.Span) && (from.Value == Cut || to.Value == Cut) ? null : frame;
         };
 
         KeepActive(Seconds);

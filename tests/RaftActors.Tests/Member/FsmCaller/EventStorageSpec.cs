@@ -96,7 +96,7 @@ public sealed class EventStorageSpec
     }
 
     [Fact]
-    public void Early_events_must_be_stored_and_sent_apart_from_what_release_0_4_0_reads()
+    public void Early_events_must_be_stored_and_sent_apart_from_the_others()
     {
         const string Seven = "0700000000000000";
         byte[] early = Convert.FromHexString(Events);
@@ -113,7 +113,7 @@ public sealed class EventStorageSpec
             onDisk.Records!.Content.Select(r => $"{Convert.ToHexString(r.Key)}:{Convert.ToHexString(r.Value)}").ToHashSet());
         Assert.All([loaded, new(onDisk.Records, 7)], m => Assert.Equal([0, .. early], m.Events.After(0).Single().Both));
 
-        PageQuery query = new(new LogIndex(6), PageContent.CommandsAndEvents, TakesEarlyEvents: true);
+        PageQuery query = new(new LogIndex(6), PageContent.CommandsAndEvents);
         EntryBatch batch = EntryBatch.Create(new Term(1), new LogIndex(7), [new(EntryKind.Normal, new byte[] { 0xEE })]);
         CommandPage page = new([batch], new LogIndex(7), new LogIndex(7), []) { Events = new() { [7] = new(7, [], early) } };
         ReadCompleted reply = Assert.IsType<ReadCompleted>(PageReply.Encode(query, new PendingCommandPage.Found(page), 1000));
@@ -126,14 +126,14 @@ public sealed class EventStorageSpec
     }
 
     [Fact]
-    public void Page_query_and_reply_of_release_0_4_0_must_be_written_and_read()
+    public void Page_query_and_reply_must_be_written_and_read()
     {
-        const string Query = "09" + "02" + "0600000000000000" + "00000000", Page = "0700000000000000" + "01EE" + "05" + Events;
+        const string Query = "09" + "02" + "0600000000000000" + "00000000" + "01", Page = "0700000000000000" + "01EE" + "05" + Events;
         PageQuery query = new(new LogIndex(6), PageContent.CommandsAndEvents);
         EntryBatch batch = EntryBatch.Create(new Term(1), new LogIndex(7), [new(EntryKind.Normal, new byte[] { 0xEE })]);
         CommandPage page = new([batch], new LogIndex(7), new LogIndex(7), [])
         {
-            Events = new() { [7] = new(7, Convert.FromHexString(Events), Early: [1, 0x99]) },
+            Events = new() { [7] = new(7, Convert.FromHexString(Events)) },
         };
         string checksum = Convert.ToHexString(BitConverter.GetBytes(Crc32C.Compute(Convert.FromHexString(Page))));
 
@@ -141,6 +141,7 @@ public sealed class EventStorageSpec
 
         Assert.Equal(Query, Convert.ToHexString(query.Encode()));
         Assert.Equal(query, PageQuery.Decode(Convert.FromHexString(Query + "FF")));
+        Assert.Null(PageQuery.Decode(Convert.FromHexString(Query[..^2])));
         Assert.Equal("00" + "0700000000000000" + "10000000" + checksum + Page, Convert.ToHexString(reply.Result.Span));
         Assert.Equal(Page, Convert.ToHexString(PageReply.Decode(reply.Result).Part.Span));
     }

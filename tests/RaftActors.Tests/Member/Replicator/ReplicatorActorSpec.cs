@@ -194,25 +194,18 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void Append_to_all_must_go_as_it_is_to_a_peer_that_takes_it_and_addressed_to_others()
+    public void Append_to_all_must_go_as_it_is_to_a_peer_that_has_spoken_and_addressed_to_others()
     {
         AppendEntriesReply yes = new(new Term(1), 9, Accepted: true, new LogIndex(4));
         PeerFrame frame = new(new byte[] { 1, 2, 3 });
         AppendToAll append = new(Append(1, 10), frame);
         byte[] addressed = PeerBody.Encode(append.Append, new StreamId(5), Me, Peer, _link.Status.Identity).Bytes.ToArray();
 
-        // It has not said that it takes it; then it has; a later answer without it is one of an older version.
         Check(taken: false);
         In(PeerBody.EncodeWithAbilities(yes, new StreamId(5), Peer, Me, default));
         Check(taken: true);
-        In(PeerBody.Encode(yes with { Accepted = false }, new StreamId(5), Peer, Me));
-        Check(taken: true);
-        In(PeerBody.Encode(yes, new StreamId(5), Peer, Me));
-        Check(taken: false);
 
-        // Who comes back may be of another version too.
-        In(PeerBody.EncodeWithAbilities(yes, new StreamId(5), Peer, Me, default));
-        Check(taken: true);
+        // Another member may be at that address now.
         _replicator.Tell(PeerConnectionChange.Lost);
         _replicator.Tell(append);
         Assert.Empty(_wire.Sent);
@@ -231,7 +224,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void Only_a_peer_that_has_said_that_it_reads_what_is_compressed_must_get_it()
+    public void Only_a_peer_that_has_spoken_must_get_compressed_frames()
     {
         AppendEntriesReply yes = new(new Term(1), 9, Accepted: true, new LogIndex(4));
         AppendEntries append = Append(1, 8000);
@@ -242,16 +235,12 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         PeerFrame shared = PeerBody.Encode(append, new StreamId(5), Me, NodeId.None, _link.Status.Identity, compressed: true);
         PeerFrame own = FramePacking.Pack(PeerBody.Encode(block, new StreamId(5), Peer, Me), _link.Settings, new StreamId(5), Peer, Me);
 
-        // A peer of version 0.1.0 never says so.
-        In(PeerBody.Encode(yes, new StreamId(5), Peer, Me));
         Check(compressed: false);
         In(PeerBody.EncodeWithAbilities(yes, new StreamId(5), Peer, Me, default));
         Check(compressed: true);
         _replicator.Tell(PeerConnectionChange.Lost);
         _replicator.Tell(PeerConnectionChange.Open);
         Check(compressed: false);
-
-        // Who sends it can read it.
         In(own);
         Check(compressed: true);
         FishForMessage(m => m is RaftInput.Received { Message: InstallSnapshot });
@@ -259,7 +248,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         void Check(bool compressed)
         {
             _wire.Sent.Clear();
-            _replicator.Tell(new AppendToAll(append, shared, IsCompressed: true));
+            _replicator.Tell(new AppendToAll(append, shared));
             Assert.Equal(compressed, _wire.Sent.Contains(shared));
             AcknowledgeFragments();
             _wire.Sent.Clear();
@@ -285,8 +274,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         Assert.True(PeerFrameHeader.TryRead(Assert.Single(_wire.Sent).Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out _));
         Assert.True(PeerBody.TryDecode(header, body, out PeerMessage? message, out _));
         Assert.Equal(yes, message);
-        Assert.True(PeerBody.TakesUnaddressed(body.Span));
-        Assert.True(PeerBody.ReadsCompressed(body.Span));
+        Assert.Equal(0b1010, body.Span[16] & 0b1010);
     }
 
     [Fact]

@@ -55,7 +55,6 @@ public sealed class SnapshotWindowSpec : IDisposable
         Assert.InRange(_sentAt.Count, Blocks + 1, Blocks + 20);
     }
 
-    // Release 0.4.0 drops a block that arrives while it stores the one before.
     [Fact]
     public void Member_that_takes_one_block_at_a_time_must_get_them_about_as_fast_as_that()
     {

@@ -256,8 +256,6 @@ public sealed class PeerFrameSpec
         Assert.True(PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out _));
         Assert.True(PeerBody.TryDecode(header, body, out PeerMessage? read, out _));
         Assert.Equal(busy, read);
-        Assert.True(PeerBody.TakesUnaddressed(body.Span));
-        Assert.False(PeerBody.TakesUnaddressed(PeerBody.Encode(busy, new StreamId(0), From, To).Bytes.Span[39..]));
 
         AppendEntriesReply refused = (AppendEntriesReply)Message("append-refused");
         Assert.Equal(PeerBody.Encode(refused, new StreamId(0), From, To).Bytes.ToArray(), PeerBody.EncodeWithAbilities(refused, new StreamId(0), From, To, default).Bytes.ToArray());

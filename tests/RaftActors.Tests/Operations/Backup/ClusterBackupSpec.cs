@@ -105,26 +105,4 @@ public sealed class ClusterBackupSpec
         RaftStream stream = await StartAsync(member, Voters(2, 3), () => new Ledger(true));
         Assert.Equal("voters 3", (await stream.GetStatusAsync()).Membership.ToString());
     }
-
-    [Fact]
-    public async Task The_tool_must_collect_the_streams_itself_if_the_node_is_of_release_0_3_0()
-    {
-        await using BackupSite site = new();
-        (ActorSystem system, _) = (await site.ClusterAsync(Voters(1), () => new Ledger(true)))[0];
-        await using InProcessCluster hosts = new(1) { Name = "tests" };
-        ActorSystem older = hosts.StartSystem(1, RaftSettings.Serializers());
-        ActorSystem tool = hosts.StartSystem(hosts.NewOutsider());
-        AdminReply refusal = new(false, ["allowed: backup begin all|STREAM,..; backup read ID BYTES; backup end ID"]);
-        older.ActorOf(
-            raft => raft.Receive<AdminRequest>((request, context) =>
-            {
-                bool isNew = request.Verb == "backup begin cluster" || request.Verb == AdminRequest.Probe;
-                _ = (isNew ? Task.FromResult(refusal) : RaftStreams.Get(system).Supervisor.Ask<AdminReply>(request)).PipeTo(context.Sender);
-            }),
-            "raft");
-
-        IReadOnlyList<StreamBackup> streams = await new RaftAdmin(tool).BackupAsync(hosts.Address(1), "tests", site.File);
-
-        Assert.Equal("ledger", Assert.Single(streams).Name);
-    }
 }

@@ -106,10 +106,8 @@ public sealed class EpochSpec : IAsyncLifetime
         }
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_recovery_must_begin_an_epoch_unless_a_survivor_could_not_follow(bool hasOlderSurvivor)
+    [Fact]
+    public async Task A_recovery_must_begin_an_epoch()
     {
         Node[] nodes = await Task.WhenAll(((uint[])[1, 2, 3, 4, 5]).Select(id => StartAsync(_site.Node(id), false, 1, 2, 3, 4, 5)));
         await ElectAsync(nodes[4].Stream);
@@ -127,21 +125,14 @@ public sealed class EpochSpec : IAsyncLifetime
             (nodes[0], nodes[1]) = (nodes[1], nodes[0]);
         }
 
-        SurvivorReport sent = new(nodes[1].Stream.NodeId, backup.Last, EntryId.Zero) { IsOlderRelease = hasOlderSurvivor };
+        SurvivorReport sent = new(nodes[1].Stream.NodeId, backup.Last, EntryId.Zero);
+        Assert.EndsWith(":gaps", RecoveryWords.Write([sent]), StringComparison.Ordinal);
         Assert.True(RecoveryWords.TryReports(RecoveryWords.Write([sent]), out var reports));
         Assert.IsType<RecoveryForcedHere>(await nodes[0].Stream.ForceRecoveryAsync([new NodeId(1), new NodeId(2)], reports));
         await Poll.UntilAsync(() => nodes[0].Stream.GetStatusAsync(), status => status is { IsReady: true, Membership.Voters.Length: 2 });
 
-        _highest = hasOlderSurvivor ? default : _highest;
         EntryId next = await AddAsync(nodes[0]);
         Assert.Equal(next.Index, await NextAsync(nodes[1], end));
-        if (hasOlderSurvivor)
-        {
-            Assert.InRange(next.Term.Value, lost.Term.Value, 100);
-            Assert.InRange(next.Index.Value, lost.Index.Value, 100);
-            return;
-        }
-
         await AssertLostAsync(nodes[1], lost.Index);
         Backup ofRecovered = await BackUpAsync(nodes[0], "of-recovered");
         await nodes[1].System.Terminate();

@@ -54,14 +54,4 @@ public sealed class OperatorWordsSpec
     [InlineData("member-remove 5 4 0")]
     public void What_is_not_complete_must_not_be_guessed(string words) =>
         Assert.False(MembershipWords.TryRead(words.Split(' '), out _, out _));
-
-    [Fact]
-    public void Answer_of_an_older_node_must_say_who_is_a_member()
-    {
-        OperatorAnswer answer = OperatorAnswer.Read("""{"outcome":"done","index":9,"membership":"voters 1,2,3 learners 4 loggers 3"}""");
-
-        MembershipCommitted committed = Assert.IsType<MembershipCommitted>(answer.AsMembership());
-
-        Assert.Equal((new LogIndex(9), "voters 1,2,3 learners 4 loggers 3"), (committed.Index, committed.Membership.ToString()));
-    }
 }

@@ -7,7 +7,7 @@ namespace RaftActors.Internal.Values.Graphs;
 
 /// <summary>While a state is written or copied: finds the dictionary of each <c>Keys</c> and <c>Values</c>, if it has that too.</summary>
 /// <remarks>
-/// The view is written as the list that it shows, so that release 0.4.0 reads what it always has. Its <see cref="Tags.Static"/> is
+/// The view is written as the list that it shows. Its <see cref="Tags.Static"/> is
 /// <c>#keys</c> or <c>#values</c>, followed by the <see cref="Tags.Id"/> of the dictionary. <see cref="ViewOwners"/> reads that.
 /// The only public way from a view to its dictionary is that they have the same <see cref="ICollection.SyncRoot"/>.
 /// </remarks>

@@ -25,7 +25,7 @@ internal sealed class Cultures : IDefinitions
 
     public string? Define(object value)
     {
-        // Members of release 0.3.0 go by the name alone.
+        // Digests, and data of release 0.3.0, go by the name alone.
         CultureInfo culture = (CultureInfo)value;
         if (culture is not Recreated && !string.Equals(Samples(culture), Samples(Named(culture.Name)), StringComparison.Ordinal))
         {

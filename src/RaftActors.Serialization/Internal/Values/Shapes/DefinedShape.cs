@@ -8,7 +8,7 @@ namespace RaftActors.Internal.Values.Shapes;
 
 /// <summary>
 /// A value whose name each machine resolves in a database of its own, such as a time zone. The writer's definition is stored with the
-/// first use of the name, compressed, under <see cref="Tags.Static"/>. Release 0.3.0 and digests skip that tag and go by the name.
+/// first use of the name, compressed, under <see cref="Tags.Static"/>. Digests skip that tag and go by the name.
 /// </summary>
 /// <param name="type">The type of the values.</param>
 /// <param name="source">Defines and recreates them.</param>

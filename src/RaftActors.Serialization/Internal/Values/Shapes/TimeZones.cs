@@ -28,7 +28,7 @@ internal sealed class TimeZones : IDefinitions
             return null;
         }
 
-        // Members of release 0.3.0 go by the name alone.
+        // Digests, and data of release 0.3.0, go by the name alone.
         string definition = DefinitionOf(zone);
         return Find(zone.Id) is not null && Recreate(zone.Id, definition).HasSameRules(zone)
             ? definition

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
@@ -14,8 +13,6 @@ namespace RaftActors.Internal.Members.FsmCaller.Deployments;
 /// </summary>
 internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape commands, Shape stateShape, Lazy<BuildSchema> schema)
 {
-    private readonly bool _isTimed = Handlers.IsTimed(machine);
-
     public BuildSchema Schema => schema.Value;
 
     public ExtendedActorSystem System => codec.System;
@@ -54,16 +51,6 @@ internal sealed class FinalizedCodec(ObjectCodec codec, Type machine, Shape comm
     /// <inheritdoc cref="FinalizedRequests.Rewrite"/>
     public byte[]? Rewrite(ReadOnlyMemory<byte> request, FinalizedForm? form, bool isExact = true, bool isTimer = false) =>
         FinalizedRequests.Rewrite(request, commands, form, codec.System, isExact, isTimer);
-
-    /// <summary>The command in the format of release 0.2.0; throws if that would change it.</summary>
-    public ReadOnlyMemory<byte> ToLegacy(ReadOnlyMemory<byte> command)
-    {
-        ReadOnlyMemory<byte> data = CommandVersion.Unwrap(command);
-        return CommandEnvelope.IsPresent(data.Span) ? throw new NotSupportedException("0.2.0 has no idempotency keys or named readers.")
-            : _isTimed && Handlers.IsTimed(machine, codec.DecodeInstance(data, commands, ValueUse.Request).GetType())
-                ? throw new NotSupportedException("its handler uses the replicated time, which 0.2.0 does not have.")
-            : codec.Values.ToLegacy(data, commands) ?? data;
-    }
 
     /// <summary>Takes the state as this build has encoded it, and adds the check of the result to the read-back.</summary>
     public byte[] TranslateState(object state, byte[] own, ref Action? readBack)

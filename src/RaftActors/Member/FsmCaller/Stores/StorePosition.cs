@@ -5,7 +5,7 @@ namespace RaftActors.Internal.Members.FsmCaller.Stores;
 /// <summary>Whose state a store holds, and how far it is applied. It is committed with every batch.</summary>
 /// <remarks>
 /// The record with the key 0. Little-endian, extend-only: version 1, reserved 3, stream identity 4, incarnation 8, term 8, index 8.
-/// The version is 2 while the store <see cref="HasDeferredRecords"/>, so that release 0.5.0 refuses it.
+/// The version is 2 while the store <see cref="HasDeferredRecords"/>.
 /// </remarks>
 /// <param name="Identity">The stream's; none until that is committed.</param>
 /// <param name="Incarnation">That of the member's journal. A store is only valid beside the journal that it was written with.</param>

@@ -167,7 +167,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         {
             TResult result = CallHandler(machine, command, id, version);
             AfterHandler?.Invoke(id);
-            reply = codec.Complete(result, encoded.Span, isWanted, _whyRejected);
+            reply = codec.Complete(result, isWanted, _whyRejected);
             Outcome = Outcome.Of(command.GetType(), result, CountsFields);
             if (_withheldEventTypes.Count > 0)
             {

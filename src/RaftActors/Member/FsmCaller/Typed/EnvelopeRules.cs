@@ -72,7 +72,6 @@ internal static class EnvelopeRules
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // Told that its key was reused, a caller would take a new one and have the command applied twice.
-            // Callers of release 0.4.0 recognize this refusal by its first words.
             return ObjectCodec.EncodeRefusal(
                 RefusalCode.VersionNotEffective,
                 $"the idempotency key '{first.Key}' is in use, and this build of the application cannot compare the two commands. "

@@ -137,5 +137,5 @@ internal interface ITypedMachine
     /// Runs the handler of a decoded query, and returns its encoded answer. <paramref name="form"/> gives the names of types and members
     /// that the previous build reads during a deployment; null means this build's own. Apart from the handler, this is thread-safe.
     /// </summary>
-    byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form);
+    byte[] Answer(object query, FinalizedForm? form);
 }

@@ -142,7 +142,7 @@ internal sealed class MachineCodec
     /// </summary>
     public byte[] EncodeOwnState(object state, bool readsBack)
     {
-        byte[] bytes = _codec.Values.EncodeState(state, _state, exact: true, out Action? readBack);
+        byte[] bytes = _codec.Values.EncodeState(state, _state, out Action? readBack);
         if (readsBack)
         {
             readBack?.Invoke();
@@ -151,64 +151,56 @@ internal sealed class MachineCodec
         return bytes;
     }
 
-    /// <summary>
-    /// Serializes a command's result in a format that its sender reads. A result that cannot be encoded becomes a reply that says so.
-    /// </summary>
-    public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command, Func<Exception, string?>? whyRejected = null) =>
-        _codec.EncodeReply(
-            result, _result, command, "The command was applied, but its result cannot be returned.", Finalized.Form, whyRejected);
+    /// <summary>Serializes a command's result. A result that cannot be encoded becomes a reply that says so.</summary>
+    public byte[] EncodeResult(object? result, Func<Exception, string?>? whyRejected = null) =>
+        _codec.EncodeReply(result, _result, "The command was applied, but its result cannot be returned.", Finalized.Form, whyRejected);
 
     /// <summary>
     /// Encodes a command's result as the last step of applying it, or returns an empty reply if nobody wants it. Encoding can run the
     /// application's code, such as a lazy sequence, and that code can change the state. So a result is left out only if it is plain data,
     /// and is otherwise encoded as on every other member.
     /// </summary>
-    public byte[] Complete<TResult>(
-        TResult result, ReadOnlySpan<byte> command, bool isWanted, Func<Exception, string?>? whyRejected = null)
+    public byte[] Complete<TResult>(TResult result, bool isWanted, Func<Exception, string?>? whyRejected = null)
     {
-        bool mayBeLeftOut = !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command));
-        return mayBeLeftOut ? [] : EncodeResult(result, command, whyRejected);
+        bool mayBeLeftOut = !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result));
+        return mayBeLeftOut ? [] : EncodeResult(result, whyRejected);
     }
 
     /// <summary>
-    /// Serializes a query's answer in a format that its sender reads. During a deployment, types and members get the names that the
-    /// application's previous build knows.
+    /// Serializes a query's answer. During a deployment, types and members get the names that the application's previous build knows.
     /// </summary>
-    public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) => EncodeAnswer(answer, query, Finalized.Form);
+    public byte[] EncodeAnswer(object? answer) => EncodeAnswer(answer, Finalized.Form);
 
     /// <summary>
-    /// Serializes a query's answer in a format that its sender reads. <paramref name="form"/> gives the names of types and members that the
-    /// previous build knows during a deployment; null means this build's own.
+    /// Serializes a query's answer. <paramref name="form"/> gives the names of types and members that the previous build knows during a
+    /// deployment; null means this build's own.
     /// </summary>
-    public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query, FinalizedForm? form) =>
-        _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", form);
+    public byte[] EncodeAnswer(object? answer, FinalizedForm? form) =>
+        _codec.EncodeReply(answer, Shape.Any, "The answer to the query cannot be returned.", form);
 
-    /// <summary>
-    /// Serializes a state for a snapshot, and checks that the bytes read back equal. <paramref name="exact"/> is false while a member may
-    /// run a release that reads only the legacy format.
-    /// </summary>
-    public byte[] EncodeState(object state, bool exact)
+    /// <summary>Serializes a state for a snapshot, and checks that the bytes read back equal.</summary>
+    public byte[] EncodeState(object state)
     {
-        byte[] bytes = EncodeState(state, exact, out Action? readBack);
+        byte[] bytes = EncodeState(state, out Action? readBack);
         readBack?.Invoke();
         return bytes;
     }
 
     /// <summary>
     /// Captures or serializes a state for a snapshot. It does only the part during which the state must not change, and the result does the
-    /// rest. <paramref name="exact"/> is false while a member may run a release that reads only the legacy format.
+    /// rest.
     /// </summary>
     /// <exception cref="RaftSerializationException">Here or later: it cannot be encoded, or does not read back equal.</exception>
     /// <exception cref="NotFinalizedException">Here or later: the finalized build, or this one, could not load it without loss.</exception>
-    public SavedState SaveState(object state, bool exact)
+    public SavedState SaveState(object state)
     {
-        if (exact && _codec.Values.Capture(state, _state) is { } captured)
+        if (_codec.Values.Capture(state, _state) is { } captured)
         {
             FinalizedForm? form = Finalized.Form;
             return new(captured.IsLarge(), (write, cancellation) => Finalized.Write(captured, form, write, cancellation));
         }
 
-        byte[] bytes = EncodeState(state, exact, out Action? readBack);
+        byte[] bytes = EncodeState(state, out Action? readBack);
         return new(CapturedState.IsLarge(bytes.Length), (write, _) =>
         {
             readBack?.Invoke();
@@ -260,10 +252,10 @@ internal sealed class MachineCodec
     /// Serializes a state so that the finalized build, to which a deployment may still be rolled back, can load it. The check that the
     /// bytes read back equal is left to the caller, in <paramref name="readBack"/>.
     /// </summary>
-    private byte[] EncodeState(object state, bool exact, out Action? readBack)
+    private byte[] EncodeState(object state, out Action? readBack)
     {
         _ = state ?? throw new RaftSerializationException("Save() returned null.");
-        byte[] own = _codec.Values.EncodeState(state, _state, exact, out readBack);
+        byte[] own = _codec.Values.EncodeState(state, _state, out readBack);
         return Finalized.TranslateState(state, own, ref readBack);
     }
 }

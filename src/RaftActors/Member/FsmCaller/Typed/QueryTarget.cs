@@ -12,14 +12,12 @@ internal sealed class QueryTarget(Func<object, object?> handler, MachineCodec co
     /// </summary>
     public bool IsShared => shutDown is null;
 
-    /// <summary>
-    /// Runs the query's handler, and encodes its answer, or its rejection, in a format that the sender of <paramref name="encoded"/> reads.
-    /// </summary>
-    public byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form)
+    /// <summary>Runs the query's handler, and encodes its answer, or its rejection.</summary>
+    public byte[] Answer(object query, FinalizedForm? form)
     {
         try
         {
-            return codec.EncodeAnswer(handler(query), encoded, form);
+            return codec.EncodeAnswer(handler(query), form);
         }
         catch (CommandRejectedException e)
         {

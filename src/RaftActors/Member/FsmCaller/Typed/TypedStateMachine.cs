@@ -343,7 +343,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         {
             return query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span)
                 ? Finalized.Rules.Schema.AsMemory()
-                : Answer(DecodeQuery(query), query.Span, Finalized.Form);
+                : Answer(DecodeQuery(query), Finalized.Form);
         }
         catch (CommandRejectedException e)
         {
@@ -358,8 +358,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     /// Runs a decoded query of the application or an operator, and serializes the answer. The bytes share nothing with the state, which
     /// keeps changing.
     /// </summary>
-    public byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form) =>
-        query is OperatorQuery own ? AnswerOperator(own) : _queries.Answer(query, encoded, form);
+    public byte[] Answer(object query, FinalizedForm? form) =>
+        query is OperatorQuery own ? AnswerOperator(own) : _queries.Answer(query, form);
 
     /// <summary>Returns the application's own hash of its state.</summary>
     public ulong StateHash() => Machine.StateHash();
@@ -381,7 +381,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         try
         {
             // The state is captured before the first await, while no command can change it.
-            SavedState state = _codec.SaveState(Snapshots!.SaveObject(), exact: Finalized.Rules.Format > 0);
+            SavedState state = _codec.SaveState(Snapshots!.SaveObject());
             await SnapshotBytes.WriteAsync(state, destination, _codec.System, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftSerializationException e)

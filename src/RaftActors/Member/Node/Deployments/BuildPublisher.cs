@@ -122,7 +122,6 @@ internal sealed class BuildPublisher(
                     Catalog = node.Link.Definition.Catalog ?? "",
                 }
                 : null,
-            Unconfirmed = member.Leads ? [.. member.Peers.Others.Where(id => !member.Peers.IsCurrent(id))] : [],
         };
         builds.Publish(node.Link, _published);
         ShareApplied();

@@ -9,7 +9,7 @@ namespace RaftActors.Internal.Members.Node.Deployments;
 
 /// <summary>
 /// Rewrites typed commands before they enter the log, so that every member can read them during a rolling deployment: into the form of the
-/// finalized build, or into that of release 0.2.0. A command that has no such form is refused. Only the node's actor uses it.
+/// finalized build. A command that has no such form is refused. Only the node's actor uses it.
 /// </summary>
 internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> trustsPeers)
 {
@@ -30,12 +30,6 @@ internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> 
     /// forward. Null until that is first needed.
     /// </summary>
     private bool? _trustsPeers;
-
-    /// <summary>
-    /// True while the stream's replicated rules name no command format. A member may then still run release 0.2.0, so commands need that
-    /// release's format.
-    /// </summary>
-    public bool IsLegacy => _rules.Format == 0;
 
     /// <summary>
     /// True if this leader can rely on its followers to have converted the commands that they forward into a form that every member reads,
@@ -68,7 +62,7 @@ internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> 
         // A client in another process may be of any build, and so may a peer that forwards a command.
         bool isForeign = proposal is ForeignProposal || (proposal is PeerProposal && (_finalizedForm is not null || !TrustsPeers));
         bool mayNeedRewrite = _finalizedForm is not null || isForeign;
-        if (!mayNeedRewrite || IsLegacy || RequiresLaterVersion(proposal.Data))
+        if (!mayNeedRewrite || RequiresLaterVersion(proposal.Data))
         {
             return null;
         }
@@ -99,26 +93,6 @@ internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> 
             return new ProposalRefused(
                 RefusalCode.VersionNotEffective,
                 $"member {node.Link.Self} cannot read the command; a newer one has to wait until its deployment is finalized. {e.Message}");
-        }
-    }
-
-    /// <summary>
-    /// Replaces the proposal's command with its form in release 0.2.0, which a member may still run. Returns null if the proposal may
-    /// proceed, or the refusal if the command has no such form or has become too large.
-    /// </summary>
-    public ProposalRefused? ToLegacy(PendingProposal proposal)
-    {
-        try
-        {
-            proposal.Data = codec.ToLegacy(proposal.Data);
-            return ProposalCheck.Refusal(proposal.Data.Length, Term.Zero, null, node.Link.Settings);
-        }
-        catch (Exception e)
-        {
-            // Serializers run the application's constructors and properties, which may throw anything.
-            return new ProposalRefused(
-                RefusalCode.VersionNotEffective,
-                $"the command cannot be written until every member runs a release after RaftActors 0.2.0: {e.Message}");
         }
     }
 

@@ -65,7 +65,7 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
             return true;
         }
 
-        Intake intake = features.Admission.Begin(features.Conditions, _heardAt);
+        Intake intake = features.Admission.Begin(features.Conditions);
         if (intake == Intake.Wait)
         {
             IsHolding = true;
@@ -137,8 +137,8 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     }
 
     /// <summary>
-    /// Returns the refusal of an operator's change to the state: this state machine supports none, a member of release 0.4.0 may have to
-    /// apply it, the state has not moved to disk yet, or it has failed repeatedly. Null if it may be appended.
+    /// Returns the refusal of an operator's change to the state: this state machine supports none, the stream's typed format does
+    /// not allow it yet, the state has not moved to disk yet, or it has failed repeatedly. Null if it may be appended.
     /// </summary>
     private ProposalRefused? WhyNotOperatorChange(PendingProposal proposal)
     {
@@ -166,8 +166,8 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
         features.Admission.WhyNotAgain(proposal.Data) is { } failure ? new ProposalRefused(RefusalCode.CommandFailed, failure) : null;
 
     /// <summary>
-    /// Rewrites a client's command so that every member can read it: for release 0.2.0 while a member may run that, and otherwise for the
-    /// finalized build. If that is impossible, the proposal is refused. Operators' changes and session requests are left alone.
+    /// Rewrites a client's command for the finalized build, so that every member can read it. If that is impossible, the proposal is
+    /// refused. Operators' changes and session requests are left alone.
     /// </summary>
     private void Convert(PendingProposal proposal)
     {
@@ -176,18 +176,7 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
             return;
         }
 
-        ProposalRefused? refusal;
-        if (Forms.IsLegacy)
-        {
-            refusal = WhyNot(proposal);
-            refusal ??= Forms.ToLegacy(proposal);
-        }
-        else
-        {
-            refusal = Forms.ToFinalized(proposal);
-        }
-
-        if (refusal is not null)
+        if (Forms.ToFinalized(proposal) is { } refusal)
         {
             proposal.Answer(refusal);
         }

@@ -10,10 +10,6 @@ namespace RaftActors.Tests.Members.FsmCaller.Typed;
 [Trait("Tier", "Quick")]
 public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
 {
-    private byte[] Current => codecs.Encode(1);
-
-    private byte[] Legacy => codecs.Released(1);
-
     [Fact]
     public void Ordinary_results_must_not_be_encoded()
     {
@@ -27,21 +23,20 @@ public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
             ImmutableArray.Create<object>(1, "a"), lines.ToFrozenDictionary(), new { Name = "a" }, new Computed(new()),
         ];
 
-        Assert.All(results, result => Assert.Empty(codecs.For<object>().Complete(result, Current, isWanted: false)));
-        Assert.Empty(codecs.For<object>().Complete(new Line("a", 1), Legacy, isWanted: false));
+        Assert.All(results, result => Assert.Empty(codecs.For<object>().Complete(result, isWanted: false)));
     }
 
     [Fact]
     public void Ordinary_results_must_cost_no_allocation()
     {
-        (MachineCodec numbers, MachineCodec any, byte[] command) = (codecs.For<long>(), codecs.For<object>(), Current);
+        MachineCodec numbers = codecs.For<long>(), any = codecs.For<object>();
         Holder result = new(new List<string> { "a" });
         long allocated = 0;
         for (int round = 0; round < 5; round++)
         {
             allocated = -GC.GetAllocatedBytesForCurrentThread();
-            numbers.Complete(5L, command, isWanted: false);
-            any.Complete(result, command, isWanted: false);
+            numbers.Complete(5L, isWanted: false);
+            any.Complete(result, isWanted: false);
             allocated += GC.GetAllocatedBytesForCurrentThread();
         }
 
@@ -56,9 +51,9 @@ public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
         {
             List<(int, object)> children = [];
             children.AddRange(Enumerable.Range(0, count).Select(id => (id, (object)children)));
-            (MachineCodec codec, byte[] command) = (codecs.For<object>(), Current);
+            MachineCodec codec = codecs.For<object>();
             long before = GC.GetAllocatedBytesForCurrentThread();
-            Assert.Empty(codec.Complete(children, command, isWanted: false));
+            Assert.Empty(codec.Complete(children, isWanted: false));
             return GC.GetAllocatedBytesForCurrentThread() - before;
         }
 
@@ -76,27 +71,23 @@ public sealed class ResultEvaluationSpec(Codecs codecs) : IClassFixture<Codecs>
             runs => new Computed(runs), runs => new Holder(new Prepared(runs)), runs => new Holder(new Lazy<int>(() => Lazy(runs).Sum())),
             runs => new Conditional(runs),
         ];
-        foreach (byte[] command in (byte[][])[Current, Legacy])
-        {
-            Assert.All(results, result => Assert.Equal(Runs(result, command, isWanted: true), Runs(result, command, isWanted: false)));
-        }
+        Assert.All(results, result => Assert.Equal(Runs(result, isWanted: true), Runs(result, isWanted: false)));
+        Assert.NotEmpty(codecs.For<object>().Complete(new Prepared([]), isWanted: false));
 
-        Assert.NotEmpty(codecs.For<object>().Complete(new Prepared([]), Current, isWanted: false));
-
-        int Runs(Func<List<int>, object> result, byte[] command, bool isWanted)
+        int Runs(Func<List<int>, object> result, bool isWanted)
         {
             List<int> runs = [];
-            codecs.For<object>().Complete(result(runs), command, isWanted);
+            codecs.For<object>().Complete(result(runs), isWanted);
             return runs.Count;
         }
     }
 
     [Fact]
-    public void Lazy_result_must_run_once_in_the_old_format_too()
+    public void Lazy_result_must_run_once()
     {
         List<int> runs = [];
 
-        Assert.Equal([1], codecs.Objects.DecodeReply<IEnumerable<int>>(codecs.For<object>().EncodeResult(Lazy(runs), Legacy)));
+        Assert.Equal([1], codecs.Objects.DecodeReply<IEnumerable<int>>(codecs.For<object>().EncodeResult(Lazy(runs))));
         Assert.Single(runs);
     }
 
