@@ -1,5 +1,4 @@
 using System.Text.Json;
-using RaftActors.Administration;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.State;

@@ -4,7 +4,6 @@ using Akka.Serialization;
 using RaftActors.Administration;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Messaging;
-using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Actor.Dsl;
-using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Operations.Backup;
