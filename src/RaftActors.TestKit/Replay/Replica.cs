@@ -1,7 +1,6 @@
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Members.FsmCaller.Typed;
-using RaftActors.Internal.Values;
 
 namespace RaftActors.TestKit.Replay;
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Client.Retries;
 using RaftActors.Internal.Scheduling;
 using RaftActors.Remoting;

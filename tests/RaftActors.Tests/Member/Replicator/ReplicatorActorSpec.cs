@@ -129,7 +129,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         AppendEntriesReply reply = new(new Term(1), 9, Accepted: true, new LogIndex(4));
         In(PeerBody.Encode(reply, new StreamId(5), Peer, Me));
         Assert.Equal(new RaftInput.Received(Peer, reply), ExpectMsg<RaftInput.Received>());
-        ExpectMsg(new PeerSeen(Peer, IsOld: true));
+        ExpectMsg(new PeerSeen(Peer));
 
         PeerFrame large = PeerBody.Encode(Append(1, 50_000), new StreamId(5), Peer, Me);
         foreach (PeerFrame fragment in Fragments.Split(large, MaxFrame, 77, new StreamId(5), Peer, Me))

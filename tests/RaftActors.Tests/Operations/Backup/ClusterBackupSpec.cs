@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using RaftActors.Configuration;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Operations.Backup;
-using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 using static RaftActors.Tests.Operations.Backup.BackupSite;
 
