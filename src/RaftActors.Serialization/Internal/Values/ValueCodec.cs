@@ -76,6 +76,9 @@ internal sealed class ValueCodec
     {
         null => [Null],
         _ when _akka.IsBound(value.GetType()) => _akka.Encode(value, AkkaFormat.BoundKind),
+
+        // Only a request is checked for types that its reader could not create, and so falls back whenever it has to.
+        _ when use == ValueUse.Reply && _fallback.Carries(value.GetType()) => EncodeExactOrOld(value, declared, ValueUse.Request, form),
         _ => EncodeExactOrOld(value, declared, use, form),
     };
 

@@ -500,7 +500,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         OnConnectionChanged(PeerConnectionChange.Open);
         _memory.HeardAt = Now;
         _peerSender = Sender;
-        _memory.HasSpoken |= header.Type != PeerFrameType.UnknownStream;
+        _memory.HasSpoken |= header.Type is not (PeerFrameType.UnknownStream or PeerFrameType.FragmentReceived);
         return ReceiveBody(header, body, isUnwrapped);
     }
 
