@@ -1,3 +1,4 @@
+using Akka.Configuration;
 using RaftActors.Internal.Values;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Replicas;
@@ -16,7 +17,7 @@ public sealed class OldDataSpec
     [InlineData(false)]
     public void Held_upgrade_must_take_commands_with_time_and_keys(bool isOnLeader)
     {
-        using LocalCluster cluster = StartWithOldData("finalize = manual");
+        using LocalCluster cluster = StartWithOldData(finalize: "manual");
         cluster.RestartAll();
         NodeId member = isOnLeader ? cluster.Serving() : cluster.Follower();
 
@@ -36,7 +37,7 @@ public sealed class OldDataSpec
     [Fact]
     public void Upgrade_must_take_commands_while_a_member_stays_away()
     {
-        using LocalCluster cluster = StartWithOldData(settings: "");
+        using LocalCluster cluster = StartWithOldData(finalize: "automatic");
         cluster.Members.ToList().ForEach(m => cluster.Crash(m));
         cluster.Restart(One);
         cluster.Restart(Two);
@@ -49,9 +50,14 @@ public sealed class OldDataSpec
     }
 
     /// <summary>A byte state machine appends no rules, so it leaves such a log, with one command. Each later start is typed.</summary>
-    private LocalCluster StartWithOldData(string settings)
+    private LocalCluster StartWithOldData(string finalize)
     {
-        LocalCluster cluster = Start(1, _ => _isUpgraded ? new Diary() : new Bytes(), settings);
+        LocalCluster cluster = new(new LocalClusterOptions
+        {
+            TypedStateMachine = _ => _isUpgraded ? new Diary() : new Bytes(),
+            Seed = 1,
+            SystemConfig = ConfigurationFactory.ParseString($"raft-actors.finalize = {finalize}"),
+        });
         NodeId leader = cluster.Serving();
         AkkaFormat json = new((Akka.Actor.ExtendedActorSystem)cluster.MemberOf(leader).Run!.System!);
         byte[] command = json.Encode(new Count(), AkkaFormat.LegacyKind);
