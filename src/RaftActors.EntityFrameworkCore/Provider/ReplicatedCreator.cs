@@ -77,7 +77,7 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
             return true;
         });
 
-    // Returns a script. It leaves out fields that are 0, because none can be set while a member may run release 0.6.0.
+    // Returns a script. It leaves out fields that are 0, because none can be set under version 1 of the commands.
     private async ValueTask<string> HeaderResetsAsync(bool isAsync, CancellationToken token)
     {
         string script = "";

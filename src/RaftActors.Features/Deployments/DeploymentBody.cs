@@ -9,8 +9,8 @@ namespace RaftActors.Features.Deployments;
 /// little-endian, and text as UTF-8 after its length in groups of 7 bits. A list is its count 4 and its items. Readers ignore what follows.
 /// </summary>
 /// <remarks>
-/// Poll: text, list of texts. Report: node 4, holds 1, format 1, text, the decision's number 8, list of keys 8, list of members, and
-/// since 0.5.0 the doubt as text and the list of migrations, without what is empty at the end.
+/// Poll: text, list of texts. Report: node 4, holds 1, format 1, text, the decision's number 8, list of keys 8, list of members,
+/// the doubt as text and the list of migrations, without what is empty at the end.
 /// Migration: label as text, stage 1, age in ticks 8, error as text, is decided 1, catalog as text.
 /// Member: stream 4, node 4, text, key 8, version 4, schema hash 8, gap 1, is current 1, two lists of nodes 4, text, has stopped 1,
 /// class as text, is learner 1.

@@ -97,15 +97,15 @@ internal sealed record JobOrders(long Incarnation, long Revision, JobGrant[] Gra
     }
 }
 
-/// <summary>The answer of release 0.7.0 or earlier to a report or to orders. It runs its jobs whenever it leads, and asks nobody.</summary>
+/// <summary>The answer of release 0.7.0 to a report or to orders. It runs its jobs whenever it leads, and asks nobody.</summary>
 internal sealed record JobsUnsupported : ReplicaMessage
 {
     public override MessageFields Encode() => new(14, [JobMessages.Report]);
 }
 
 /// <summary>
-/// Reports and orders have the kind of a <see cref="Time.DatePoll"/>, with a negative round. Earlier releases answer that with their date,
-/// where they would log a new kind as a bad frame and stay silent. Each list in the data is a count of 4 bytes and the elements.
+/// Reports and orders have the kind of a <see cref="Time.DatePoll"/>, with a negative round. Release 0.7.0 answers that with its date,
+/// where it would log a new kind as a bad frame and stay silent. Each list in the data is a count of 4 bytes and the elements.
 /// </summary>
 internal static class JobMessages
 {

@@ -343,7 +343,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
     private byte[]? AsReplayed(byte[]? events, FinalizedForm form) =>
         FinalizedEvents.Under(form, events ?? [], objects) is { } left ? left.Early ?? left.Events : null;
 
-    private byte[] InCurrentTypes(byte[] result) => Codec.EncodeResult(objects.DecodeReply<TResult>(result), [ValueFormat.Kind]);
+    private byte[] InCurrentTypes(byte[] result) => Codec.EncodeResult(objects.DecodeReply<TResult>(result));
 
     private async Task CompareAsync(Replica<TCommand, TResult> expected, Replica<TCommand, TResult> actual, string cause)
     {

@@ -286,39 +286,6 @@ public sealed class TimerSpec
     }
 
     [Fact]
-    public void Commands_that_use_time_or_keys_must_be_refused_until_the_last_member_of_0_2_0_is_upgraded()
-    {
-        using LocalCluster cluster = Open(15);
-        cluster.Network.Rewrite = (from, to, frame) => from == Three || to == Three ? Frames.AsOldRelease(frame) : frame;
-        cluster.WaitForLeader();
-        foreach (NodeId leader in cluster.Members)
-        {
-            cluster.TransferLeadership(leader);
-            foreach (NodeId member in cluster.Members)
-            {
-                AssertRefused(member, new Write("timed"), "replicated time");
-                AssertRefused(member, new IdempotentCommand("key", new Count()), "idempotency keys");
-            }
-        }
-
-        // Not Propose, which checks that the log gets the very bytes that were proposed.
-        _ = cluster.Typed<IDiaryCommand>(One).ProposeAsync(new Count());
-        cluster.RunUntil(() => cluster.Diary(Two).Counted == 1);
-        cluster.Network.Rewrite = (_, _, frame) => frame;
-        cluster.Redeploy(Three);
-        cluster.Remind("upgraded", 0);
-        cluster.Pass(1);
-        cluster.AssertLines("upgraded");
-
-        void AssertRefused(NodeId member, object command, string reason)
-        {
-            ProposalRefused refused = Assert.IsType<ProposalRefused>(cluster.Wait(cluster.BeginPropose(member, command)));
-            Assert.Equal(RefusalCode.VersionNotEffective, refused.Code);
-            Assert.Contains(reason, refused.Reason);
-        }
-    }
-
-    [Fact]
     public void Application_must_adopt_time_with_a_new_version_and_be_told_if_it_forgets_that()
     {
         Func<object> deployed = () => new Untimed();

@@ -13,7 +13,7 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
 
     public LocalNetworkOptions Options { get; set; } = options;
 
-    /// <summary>Changes a frame from one member to another, or drops it with null: how tests imitate an older release.</summary>
+    /// <summary>Changes a frame from one member to another, or drops it with null.</summary>
     public Func<NodeId, NodeId, PeerFrame, PeerFrame?> Rewrite { get; set; } = static (_, _, frame) => frame;
 
     public void Cut(NodeId from, NodeId to) => _cut.Add((from, to));

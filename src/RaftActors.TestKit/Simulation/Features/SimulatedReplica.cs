@@ -149,7 +149,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
             && _host.Cluster[peer.Value].Run is int run && _seenRuns.GetValueOrDefault(peer) != run)
         {
             _seenRuns[peer] = run;
-            Step(new PeerSeen(peer, IsOld: false));
+            Step(new PeerSeen(peer));
         }
         else if (input is RaftInput.Applied)
         {
@@ -182,7 +182,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     public EntryId? Propose(byte[] command)
     {
         CommandAdmission admission = _core.Admission;
-        bool isTaken = _member.Leads && Failure is null && admission.Begin(Conditions, _ => _host.Clock) == Intake.Pass
+        bool isTaken = _member.Leads && Failure is null && admission.Begin(Conditions) == Intake.Pass
             && !admission.AwaitsTime(EntryKind.Normal, command) && !admission.AwaitsOutcome(command)
             && admission.WhyNot(command, out _) is null;
         EntryId? entry = isTaken ? Append([admission.Stamp(new ProposedEntry(EntryKind.Normal, command))]) : null;

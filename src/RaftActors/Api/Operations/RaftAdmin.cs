@@ -121,16 +121,12 @@ public sealed partial class RaftAdmin
                 "No voter among the survivors answered and can serve: there is no member to force the recovery on.");
         }
 
-        // An older target takes reports only in the older form.
-        bool isOlder = plan.Reports.Any(r => r.IsOlderRelease);
-        SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target).Select(r => r with { IsOlderRelease = isOlder })];
+        SurvivorReport[] others = [.. plan.Reports.Where(r => r.Id != target)];
         string how = acceptShorterLog ? "shorter" : "strict";
         string verb = $"{AdminVerbs.Recover} {stream} {RecoveryWords.Write(plan.Survivors)} {RecoveryWords.Write(others)} {how}";
 
         // The members may have moved since the log named their addresses: they are where they answered.
-        MemberReport? status =
-            await Channel.FindMemberAsync(address, systemName, stream, target, timeout, cancellationToken).ConfigureAwait(false);
-        verb = status is { TakesRecoveryAddresses: false } ? verb : $"{verb} {RecoveryWords.Write(survivors)}";
+        verb = $"{verb} {RecoveryWords.Write(survivors)}";
         string line = await Channel.AskOnceAsync(
             address, systemName, $"{verb} {AdminVerbs.LossAccepted}", timeout, cancellationToken).ConfigureAwait(false);
         return OperatorAnswer.Read(line).AsRecovery();

@@ -26,7 +26,7 @@ internal sealed class ClusterFacts
         Unanswered = [.. answers.Where(static answer => answer.IsSilent)];
         uint[] others = [.. Streams.SelectMany(members => ViewOf(members).Membership.All).Except(Answering).Order()];
 
-        // Earlier releases report no addresses, and the operator may use other names. Then the number of answers tells.
+        // The operator may use other names than the members do. Then the number of answers tells.
         Unasked = others.Length <= answers.Count(static answer => answer.Reports is not [_, ..]) ? [] : [.. others.Where(IsUnasked)];
         Silent = [.. others.Except(Unasked)];
         Outage = new Outage(

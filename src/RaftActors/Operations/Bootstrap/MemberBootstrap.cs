@@ -106,7 +106,7 @@ internal sealed class MemberBootstrap(
         }
         catch (Exception) when (options.LastLogIndex == LogIndex.Zero)
         {
-            // Releases up to 0.4.0 did not call it without an index, so programs may pass a factory that cannot work then.
+            // Without an index there is no state to save, and programs may pass a factory that cannot work then.
             return null;
         }
     }
