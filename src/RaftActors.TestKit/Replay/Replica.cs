@@ -1,7 +1,6 @@
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Members.FsmCaller.Typed;
-using RaftActors.Internal.Values;
 
 namespace RaftActors.TestKit.Replay;
 
@@ -68,7 +67,7 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
         return reply;
     }
 
-    public byte[] Answer(byte[] query) => Reply(() => codec.EncodeAnswer(machine.Query(codec.DecodeQuery(query)), [ValueFormat.Kind]));
+    public byte[] Answer(byte[] query) => Reply(() => codec.EncodeAnswer(machine.Query(codec.DecodeQuery(query))));
 
     public async Task<byte[]?> SaveAsync()
     {
@@ -79,7 +78,7 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
 
         if (machine is not IStreamedSnapshots streamed)
         {
-            return machine is IObjectSnapshots state ? codec.EncodeState(state.SaveObject(), exact: true) : null;
+            return machine is IObjectSnapshots state ? codec.EncodeState(state.SaveObject()) : null;
         }
 
         using MemoryStream snapshot = new();
