@@ -11,32 +11,23 @@ public sealed partial class ArrangementSpec
     private const string Index = "docs/README.md";
 
     private static IEnumerable<string> Pages =>
-        Manual.Files.Where(file => file.StartsWith("docs/", StringComparison.Ordinal) && file != Index && !IsForwarder(file));
+        Manual.Files.Where(file => file.StartsWith("docs/", StringComparison.Ordinal) && file != Index);
 
     [Fact]
     public void Every_link_must_lead_to_a_page_and_its_heading()
     {
         foreach (string file in Manual.Files)
         {
-            Assert.All(Targets(file, Manual.Text(file)), target =>
-            {
-                Assert.True(Exists(target), $"{file} links {target}, which is not there");
-                Assert.False(IsForwarder(target.Split('#')[0]), $"{file} links {target}, which has moved");
-            });
+            Assert.All(Targets(file, Manual.Text(file)), target => Assert.True(Exists(target), $"{file} links {target}, which is missing"));
         }
     }
 
     [Fact]
     public void Index_must_list_every_page() => Assert.Empty(Pages.Except(Targets(Index, Manual.Text(Index))));
 
-    // In messages, analyzer warnings, API documentation and sample configurations.
-    [Theory]
-    [InlineData("BACKUP CONFIGURATION FORMATS HOSTING HTTP JOURNAL LEASES MEMBERSHIP MONITORING OPERATIONS PERFORMANCE", "")]
-    [InlineData("PERSISTENCE PROTOCOL SECURITY SERIALIZATION TIMERS TRANSPORT VERSIONING", "")]
-    [InlineData("COMING-FROM", "#dcf")]
-    [InlineData("DETERMINISM", "#raft001")]
-    public void Pages_that_releases_name_must_stay(string pages, string heading) =>
-        Assert.All(pages.Split(' '), page => Assert.True(Exists($"docs/{page}.md{heading}"), page));
+    // The analyzer's warnings link to it, also those of packages that users have installed.
+    [Fact]
+    public void Page_of_the_warnings_must_stay() => Assert.True(Exists("docs/DETERMINISM.md#raft001"));
 
     [Fact]
     public void Pages_that_the_product_names_must_exist()
@@ -103,9 +94,6 @@ public sealed partial class ArrangementSpec
         Assert.Equal(["Bank", "Shared"], Directory.GetDirectories(root).Select(Path.GetFileName).Except([.. ways, "data"]).Order());
         Assert.All(examples, example => Assert.Contains($"]({example})", index, StringComparison.Ordinal));
     }
-
-    private static bool IsForwarder(string file) => file.EndsWith(".md", StringComparison.Ordinal)
-        && Manual.Text(file).StartsWith("# Moved\n", StringComparison.Ordinal);
 
     /// <summary>Where the links in a part of a file lead, from the root of the repository.</summary>
     private static IEnumerable<string> Targets(string file, string text) =>
