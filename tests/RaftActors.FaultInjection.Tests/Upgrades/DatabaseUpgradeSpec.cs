@@ -6,11 +6,12 @@ using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
-/// <summary>One application with a context on <c>UseRaft</c>, built against an earlier release and against today's libraries.</summary>
+/// <summary>One application with a context on <c>UseRaft</c>, built against the latest release and against today's libraries.</summary>
 public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
 {
     private const string Project = "tests/Shared/MixedDatabase";
     private const string Large = "large";
+    private const string Secret = "the-secret-of-a-test-which-protects-nothing";
 
     private static readonly int[] All = [1, 2, 3];
     private static readonly string[] Kinds = ["save", "update", "transaction"];
@@ -21,15 +22,10 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
     private readonly ConcurrentBag<string> _acknowledged = [];
     private readonly ConcurrentBag<string> _unknown = [];
 
-    // The secret of the nodes and the tool. Null with 0.6.0, which has no such setting.
-    private string? _secret;
-
     [Fact]
     public async Task Each_write_must_count_once_through_an_upgrade_from_the_latest_release_its_rollback_and_a_second_upgrade()
     {
-        _secret = "the-secret-of-a-test-which-protects-nothing";
-
-        await RollAsync(EarlierVersion.Latest, hasLargeWrites: true);
+        await RollAsync();
 
         await ToolAsync("\"rollback_possible\":true", "status", "--json");
         await WriteDuringAsync(ToolAsync("", "finalize"), All);
@@ -37,29 +33,12 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
         await AssertStatesAsync();
     }
 
-    [Fact]
-    [Trait("Tier", "Extended")]
-    public async Task An_upgrade_from_0_6_0_must_do_so_too_and_allow_large_writes_only_when_it_is_finalized()
-    {
-        await RollAsync(EarlierVersion.Release060, hasLargeWrites: false);
-
-        await UntilVersionAsync(1);
-        WebReply? tooLarge = await _nodes.TrySendAsync(1, HttpMethod.Post, $"/{Large}");
-        Assert.Contains("urn:raftactors:too-large", tooLarge?.Body, StringComparison.Ordinal);
-        await WriteDuringAsync(ToolAsync("", "finalize"), All);
-        await UntilVersionAsync(2);
-        await WriteDuringAsync(Task.CompletedTask, All);
-        await WriteLargeAsync(1);
-        await AssertStatesAsync();
-    }
-
     public void Dispose() => _nodes.Dispose();
 
     /// <summary>Upgrades the nodes one at a time and under writes, rolls them back, and upgrades them again.</summary>
-    /// <param name="hasLargeWrites">Whether the release can send and apply a save that exceeds one log entry.</param>
-    private async Task RollAsync(EarlierVersion release, bool hasLargeWrites)
+    private async Task RollAsync()
     {
-        string earlier = await release.BuildTodaysAsync(Project);
+        string earlier = await EarlierVersion.Latest.BuildTodaysAsync(Project);
         string today = Path.Combine(EarlierVersion.OutputOf($"../{Project}"), "MixedDatabase.dll");
         await Task.WhenAll(All.Select(node => StartAsync(node, earlier)));
         await WriteDuringAsync(Task.CompletedTask, All);
@@ -75,7 +54,7 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
                 await WriteDuringAsync(node == 3 ? Task.CompletedTask : TransferAsync(leader), All);
 
                 // Node 2 runs the other release than that leader, so each release sends its parts to the other once.
-                if (hasLargeWrites && program == earlier && node != 3)
+                if (program == earlier && node != 3)
                 {
                     await WriteLargeAsync(2);
                 }
@@ -103,8 +82,6 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
 
     private Task TransferAsync(int node) => ToolAsync("", "transfer", "--stream", "counts", "--to", $"{node}");
 
-    private Task UntilVersionAsync(int version) => ToolAsync($"\"effective_version\":{version}", "status", "--json");
-
     private Task ToolAsync(string expected, params string[] command)
     {
         string tool = Path.Combine(EarlierVersion.OutputOf("RaftActors.Node"), "RaftActors.Node.dll");
@@ -112,7 +89,7 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
         return Poll.UntilAsync(() => program.RunAsync(), result => result.Is(0, expected), what: $"{command[0]} {expected}");
     }
 
-    private TestProgram WithSecret(TestProgram program) => program.With("Raft__Secret", _secret);
+    private static TestProgram WithSecret(TestProgram program) => program.With("Raft__Secret", Secret);
 
     private Task WriteLargeAsync(int node) =>
         Poll.UntilAsync(() => TryWriteAsync(node, Large), what: $"node {node} acknowledges a save that exceeds one entry");

@@ -9,7 +9,7 @@ namespace RaftActors.FaultInjection.Tests.Upgrades;
 /// <param name="commit">A full commit ID, because git fetches no abbreviated one.</param>
 internal sealed class EarlierVersion(string commit)
 {
-    // The template's own project takes the packages, which that version did not publish.
+    // The template's own project takes the packages, and this one the sources.
     private const string TemplateProject = """
         <Project Sdk="Microsoft.NET.Sdk.Web">
           <PropertyGroup>
@@ -27,18 +27,7 @@ internal sealed class EarlierVersion(string commit)
 
     private static readonly Lazy<Task<string[]>> Toolchain = new(DescribeToolchainAsync);
 
-    /// <summary>The last release before the current formats of typed streams.</summary>
-    public static EarlierVersion Release020 { get; } = new("7a8afc2b5c71e11f21d3d3b372a2cddff4cf1f6a");
-
-    public static EarlierVersion Release030 { get; } = new("bfc5b92c6ce6aae447439f146ae5f0c6bf1a217f");
-
-    public static EarlierVersion Release040 { get; } = new("425b50c82d560fc94ebf80149dbb6cc4d1e5046a");
-
-    public static EarlierVersion Release050 { get; } = new("ed5a6fa04f0121abad272b7e5c5a19093001bc39");
-
-    public static EarlierVersion Release060 { get; } = new("1b85474e556ab5bf21d6c236c19de1666a22164f");
-
-    /// <summary>0.7.0, which most users upgrade from. A release changes this line.</summary>
+    /// <summary>0.7.0, the only release whose nodes run beside today's. A release changes this line.</summary>
     public static EarlierVersion Latest { get; } = new("e00540db021ee6b04b2ba62bf6921b0b466f7656");
 
     public string Commit => commit;
@@ -57,7 +46,7 @@ internal sealed class EarlierVersion(string commit)
     /// <summary>Builds an example, unless an earlier run has.</summary>
     /// <param name="example">The example's folder in that version, which may differ from today's.</param>
     /// <returns>Its assembly.</returns>
-    public Task<string> BuildAsync(string example = "examples/KvServer") => BuildAsync(example, files: []);
+    public Task<string> BuildAsync(string example) => BuildAsync(example, files: []);
 
     /// <summary>Builds one of today's projects against this version's libraries, unless an earlier run has built the same files.</summary>
     /// <returns>Its assembly.</returns>

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
-/// <summary>The leader is killed under load, in a cluster whose nodes run an earlier release or today's version.</summary>
+/// <summary>The leader is killed under load, in a cluster whose nodes run the latest release or today's version.</summary>
 public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
 {
     private const int WritersOfNode = 4;
@@ -16,29 +16,9 @@ public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
     private int _items;
 
     [Fact]
-    public Task No_command_must_be_applied_twice_or_fail_beside_the_latest_release() =>
-        KillLeadersAsync(EarlierVersion.Latest, mayEarlierFail: false);
-
-    [Fact]
-    [Trait("Tier", "Extended")]
-    public Task No_command_must_be_applied_twice_or_fail_beside_0_6_0() =>
-        KillLeadersAsync(EarlierVersion.Release060, mayEarlierFail: false);
-
-    [Fact]
-    [Trait("Tier", "Extended")]
-    public Task No_command_must_be_applied_twice_or_fail_beside_0_5_0() =>
-        KillLeadersAsync(EarlierVersion.Release050, mayEarlierFail: false);
-
-    [Fact]
-    [Trait("Tier", "Extended")]
-    public Task No_command_must_be_applied_twice_and_none_fail_on_an_upgraded_node_beside_0_4_0() =>
-        KillLeadersAsync(EarlierVersion.Release040, mayEarlierFail: true);
-
-    public void Dispose() => _shops.Dispose();
-
-    private async Task KillLeadersAsync(EarlierVersion release, bool mayEarlierFail)
+    public async Task No_command_must_be_applied_twice_or_fail_beside_the_latest_release()
     {
-        (string earlier, string today) = await release.BuildTemplateAsync();
+        (string earlier, string today) = await EarlierVersion.Latest.BuildTemplateAsync();
         HashSet<int> upgraded = [3];
         Array.ForEach(All, Start);
 
@@ -58,12 +38,11 @@ public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
             await stop.CancelAsync();
 
             Item[] items = [.. (await writers).SelectMany(written => written)];
-            _shops.Note($"Node {leader} was killed; {items.Count(item => item.Failure is not null)} writes failed");
-            Assert.All(items.Where(item => !mayEarlierFail || upgraded.Contains(item.Node)), item => Assert.Null(item.Failure));
+            _shops.Note($"Node {leader} was killed");
+            Assert.All(items, item => Assert.Null(item.Failure));
             foreach (Item item in items)
             {
-                bool mayBeApplied = item.Failure?.Contains("\"not-applied\"", StringComparison.Ordinal) == false;
-                Assert.InRange(await _shops.CountAsync(item.Node, item.Name), item.Count, item.Count + (mayBeApplied ? 1 : 0));
+                Assert.Equal(item.Count, await _shops.CountAsync(item.Node, item.Name));
             }
 
             upgraded.Add(leader);
@@ -74,6 +53,8 @@ public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
         void Start(int node) =>
             _shops.Start(node, _shops.Application(node, upgraded.Contains(node) ? today : earlier, _shops.RaftArguments(node, All)));
     }
+
+    public void Dispose() => _shops.Dispose();
 
     private Task ServedAsync(int[] nodes)
     {

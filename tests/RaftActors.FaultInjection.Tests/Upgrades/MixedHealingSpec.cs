@@ -2,22 +2,14 @@ using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
-/// <summary>Only the leader runs today's version, and a node of an earlier release loses its disk.</summary>
+/// <summary>Only the leader runs today's version, and a node of the latest release loses its disk.</summary>
 [Trait("Tier", "Extended")]
 public sealed class MixedHealingSpec(ITestOutputHelper output)
 {
     [Fact]
-    public Task Node_of_the_latest_release_must_be_healed_and_vote_again() => HealAsync(EarlierVersion.Latest);
-
-    [Fact]
-    public Task Node_of_0_6_0_must_be_healed_too() => HealAsync(EarlierVersion.Release060);
-
-    [Fact]
-    public Task Node_of_0_5_0_must_be_healed_although_it_knows_no_healing() => HealAsync(EarlierVersion.Release050);
-
-    private async Task HealAsync(EarlierVersion release)
+    public async Task Node_of_the_latest_release_must_be_healed_and_vote_again()
     {
-        (string earlier, string today) = await release.BuildTemplateAsync();
+        (string earlier, string today) = await EarlierVersion.Latest.BuildTemplateAsync();
         int[] all = [1, 2, 3];
         using Shops shops = new(all.Length, output);
         shops.Start(1, shops.Application(1, today, [.. shops.RaftArguments(1, all), "--Raft:HealEmptyDisks=true"]));

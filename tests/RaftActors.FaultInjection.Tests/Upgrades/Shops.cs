@@ -41,24 +41,5 @@ internal sealed class Shops(int nodes, ITestOutputHelper output) : WebProcesses(
         return answer.Status == HttpStatusCode.Conflict && answer.Body.Contains("not enough", StringComparison.Ordinal);
     }
 
-    /// <summary>Waits until a running node has these bytes in a snapshot. It writes and replaces snapshots in the background.</summary>
-    public Task UntilInSnapshotAsync(int node, byte[] bytes) => Poll.UntilAsync(
-        () => Poll.RetryAsync(() => Task.FromResult(HasStored(node, "snapshots", bytes)), e => e is IOException),
-        what: $"node {node} writes a snapshot");
-
-    /// <summary>Whether a file in one of the node's data folders has these bytes.</summary>
-    public bool HasStored(int node, string folder, ReadOnlySpan<byte> bytes)
-    {
-        foreach (string file in Directory.GetFiles(Path.Combine(DataOf(node), folder), "*", SearchOption.AllDirectories))
-        {
-            if (File.ReadAllBytes(file).AsSpan().IndexOf(bytes) >= 0)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     private static string PathOf(string item) => $"/stock/{Uri.EscapeDataString(item)}";
 }

@@ -19,7 +19,7 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
         }
         """;
 
-    // For the node that never goes back. The others get it compressed, or not, as they can read it.
+    // For the node that never goes back, so that nodes of both versions receive compressed entries.
     private const string Compressed = "raft-actors.stream-defaults { compression = lz4, compression-threshold = 64b }";
     private const int CompressingNode = 2;
 
@@ -30,8 +30,8 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
     [Fact]
     public async Task Cluster_must_lose_nothing_while_its_nodes_get_the_new_version_one_by_one_and_the_earlier_one_back()
     {
-        string earlier = await EarlierVersion.Release020.BuildAsync();
-        Say($"version {EarlierVersion.Release020.Commit} is built");
+        string earlier = await EarlierVersion.Latest.BuildAsync("examples/Runtime/KvServer");
+        Say($"version {EarlierVersion.Latest.Commit} is built");
         string files = Directory.CreateTempSubdirectory("kv-upgrade-").FullName;
         try
         {
@@ -73,12 +73,6 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
             await MoveAsync(cluster, load, node, null);
         }
 
-        // All know of the new format now and may use what older nodes skip.
-        foreach (int node in cluster.Nodes.NodeIds)
-        {
-            await cluster.LoggedAsync("belongs to the stream with identity", node);
-        }
-
         foreach (int node in (int[])[3, 1])
         {
             await MoveAsync(cluster, load, node, earlier);
@@ -94,11 +88,6 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
         Say($"{installed} snapshots installed");
         Assert.True(installed > 0, "No node got a snapshot from one of the other version.");
         Say($"{load.Acknowledged} acknowledged, {load.Refused} refused, {load.Unknown} unknown");
-        await using (RespClient client = await cluster.ConnectAsync(1))
-        {
-            Assert.Equal("OK", (await client.AcknowledgedAsync("RAFT", "CLOCK", "SET")).Text);
-        }
-
         await cluster.Nodes.WaitForAgreementAsync(TestCluster.Patience);
         foreach (int node in cluster.Nodes.NodeIds)
         {

@@ -9,7 +9,6 @@ namespace RaftActors.FaultInjection.Tests.Wallets;
 public sealed class WalletFaultsSpec(ITestOutputHelper output)
 {
     private const string Founding = "forming a new cluster";
-    private const string ProjectUntil060 = "examples/PersistenceTutorial/Wallets";
 
     [Fact]
     public async Task A_restarted_node_must_not_wait_for_the_leases_of_its_predecessor_or_for_the_resolver()
@@ -118,22 +117,11 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public Task The_tutorial_of_the_latest_release_must_roll_to_this_one_and_back_in_one_cluster() =>
-        RollAsync(EarlierVersion.Latest, Project);
-
-    [Fact]
-    [Trait("Tier", "Extended")]
-    public Task The_tutorial_of_0_6_0_must_do_so_too() => RollAsync(EarlierVersion.Release060, ProjectUntil060);
-
-    [Fact]
-    [Trait("Tier", "Extended")]
-    public Task The_tutorial_of_0_5_0_with_its_seed_nodes_must_do_so_too() => RollAsync(EarlierVersion.Release050, ProjectUntil060);
-
-    private async Task RollAsync(EarlierVersion release, string project)
+    public async Task The_tutorial_of_the_latest_release_must_roll_to_this_one_and_back_in_one_cluster()
     {
         // A finalized upgrade could not be rolled back.
         using WalletNodes nodes = new(output) { Hocon = "raft-actors.finalize = manual" };
-        (string today, string earlier) = (nodes.Program, await release.BuildAsync(project));
+        (string today, string earlier) = (nodes.Program, await EarlierVersion.Latest.BuildAsync(Project));
         nodes.Program = earlier;
         await nodes.StartAsync(Voters);
         foreach (int node in Voters)
@@ -141,7 +129,6 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
             await nodes.DepositAsync(node, mayFail: true);
         }
 
-        // The application of 0.5.0 does not repeat a message that sharding has dropped.
         foreach (string program in (string[])[today, earlier])
         {
             nodes.Program = program;
