@@ -14,7 +14,7 @@ public static class StateMachineCheck
     /// Applies commands to several instances of a state machine, through the serialization that a stream uses. After each command, one
     /// instance restarts from a snapshot and one installs that snapshot over an older state. Results, answers and states must all agree.
     /// For a state on disk, each instance has a temporary store: one reopens it, and one replaces it with a copy.
-    /// A type of which every command is rejected is reported as a warning to Akka's <c>stdout-logger-class</c>.
+    /// At least one command of each type in the list must be accepted.
     /// </summary>
     /// <typeparam name="TCommand">The base type of all commands.</typeparam>
     /// <typeparam name="TResult">What a command returns.</typeparam>
@@ -29,17 +29,6 @@ public static class StateMachineCheck
     /// <param name="settings">Akka configuration, if the application binds serializers of its own.</param>
     /// <param name="callerFile">Supplied by the compiler.</param>
     /// <exception cref="StateMachineCheckException">A check has failed.</exception>
-    public static Task RunAsync<TCommand, TResult>(
-        Func<IStateMachine<TCommand, TResult>> stateMachine,
-        IEnumerable<TCommand> commands,
-        IEnumerable<object>? queries = null,
-        string? samples = null,
-        Config? settings = null,
-        [CallerFilePath] string callerFile = "")
-        where TCommand : notnull => CheckAsync(stateMachine, commands, queries, samples, settings, callerFile, isStrict: false);
-
-    /// <summary>Runs the same check, and also fails unless at least one command of each type in the list is accepted.</summary>
-    /// <inheritdoc cref="RunAsync"/>
     public static Task RunStrictAsync<TCommand, TResult>(
         Func<IStateMachine<TCommand, TResult>> stateMachine,
         IEnumerable<TCommand> commands,
@@ -47,7 +36,12 @@ public static class StateMachineCheck
         string? samples = null,
         Config? settings = null,
         [CallerFilePath] string callerFile = "")
-        where TCommand : notnull => CheckAsync(stateMachine, commands, queries, samples, settings, callerFile, isStrict: true);
+        where TCommand : notnull => WithSubjectAsync(stateMachine, commands, queries, settings, subject =>
+        {
+            string? folder = samples is null ? null : StoredSample.Locate(samples, callerFile);
+            CheckRun<TCommand, TResult> run = new(subject.Create, subject.Objects, subject.Queries);
+            return run.RunAsync(subject.Commands, folder, isInSourceControl: !Path.IsPathRooted(samples));
+        });
 
     /// <summary>
     /// Runs the state machine on three members of a <see cref="LocalCluster"/>, under crashes, partitions and snapshots. Timers fire, and
@@ -107,19 +101,4 @@ public static class StateMachineCheck
             await system.Terminate().ConfigureAwait(false);
         }
     }
-
-    private static Task CheckAsync<TCommand, TResult>(
-        Func<IStateMachine<TCommand, TResult>> stateMachine,
-        IEnumerable<TCommand> commands,
-        IEnumerable<object>? queries,
-        string? samples,
-        Config? settings,
-        string callerFile,
-        bool isStrict)
-        where TCommand : notnull => WithSubjectAsync(stateMachine, commands, queries, settings, subject =>
-        {
-            string? folder = samples is null ? null : StoredSample.Locate(samples, callerFile);
-            CheckRun<TCommand, TResult> run = new(subject.Create, subject.Objects, subject.Queries);
-            return run.RunAsync(subject.Commands, folder, isInSourceControl: !Path.IsPathRooted(samples), isStrict);
-        });
 }

@@ -1,5 +1,3 @@
-using Akka.Actor;
-using Akka.Event;
 using RaftActors.Disk;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
@@ -63,7 +61,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
     private MachineCodec Codec => _codec!;
 
-    public async Task RunAsync(TCommand[] commands, string? folder, bool isInSourceControl, bool isStrict)
+    public async Task RunAsync(TCommand[] commands, string? folder, bool isInSourceControl)
     {
         try
         {
@@ -80,14 +78,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
             if (string.Concat(AlwaysRejected(sample.Steps)) is { Length: > 0 } types)
             {
-                if (isStrict)
-                {
-                    throw new StateMachineCheckException(types + NeverAccepted);
-                }
-
-                // This logger is synchronous. The others are actors, and the system may end before they have written.
-                Warning warning = new(nameof(StateMachineCheck), typeof(StateMachineCheck), types + NeverAccepted);
-                objects.System.Settings.StdoutLogger.Tell(warning, ActorRefs.NoSender);
+                throw new StateMachineCheckException(types + NeverAccepted);
             }
 
             if (folder is not null)

@@ -75,7 +75,7 @@ public sealed partial class PlainSqliteSpec
     }
 
     [Fact]
-    public Task Check_of_the_test_kit_must_pass() => StateMachineCheck.RunAsync(
+    public Task Check_of_the_test_kit_must_pass() => StateMachineCheck.RunStrictAsync(
         () => new Librarian(), [new Run("graph"), new Run("duplicate"), new Run("generated values")], [new Dump(), new Ask("order")]);
 
     [Fact]

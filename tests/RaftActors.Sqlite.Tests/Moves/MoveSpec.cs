@@ -223,7 +223,7 @@ public sealed class MoveSpec
         await CheckAsync(() => new MergingBank(), new Deposit("a", 1));
 
         Task CheckAsync(Func<IStateMachine<IBankCommand, object?>> build, params IBankCommand[] commands) =>
-            StateMachineCheck.RunAsync(build, commands, [new Holdings()], samples.Path);
+            StateMachineCheck.RunStrictAsync(build, commands, [new Holdings()], samples.Path);
 
         async Task<string> FailureAsync(Func<IStateMachine<IBankCommand, object?>> build) =>
             (await Assert.ThrowsAsync<StateMachineCheckException>(() => CheckAsync(build, new Deposit("a", 1)))).Message;

@@ -90,7 +90,7 @@ public sealed class ExactClusterSpec
 
     [Fact]
     public Task State_machine_with_handlers_must_pass_the_check() =>
-        StateMachineCheck.RunAsync(() => new Hall(), [new Book(["a"]), new Book(["A"]), new Note(1)], [new SeatsOf(Guid.Empty)]);
+        StateMachineCheck.RunStrictAsync(() => new Hall(), [new Book(["a"]), new Book(["A"]), new Note(1)], [new SeatsOf(Guid.Empty)]);
 
     private sealed record Book(IReadOnlyList<string> Seats) : IHallCommand, ICommand<Guid>
     {

@@ -132,8 +132,8 @@ public sealed class DeploymentCheckSpec : IDisposable
         await File.WriteAllTextAsync(First, changed);
     }
 
-    private Task CheckAsync(int version = 0, int events = 1) =>
-        StateMachineCheck.RunAsync(() => new Desk(version, events), [new Place([new(1, Speed.Slow)], new Card("1"))], samples: _samples);
+    private Task CheckAsync(int version = 0, int events = 1) => StateMachineCheck.RunStrictAsync(
+        () => new Desk(version, events), [new Place([new(1, Speed.Slow)], new Card("1"))], samples: _samples);
 
     private sealed record Parcel(long Weight, Speed Speed);
 

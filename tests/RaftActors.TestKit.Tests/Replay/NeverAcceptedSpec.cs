@@ -37,7 +37,7 @@ public sealed class NeverAcceptedSpec : IDisposable
         CheckAsync(systemClock: false, new GiveBack(), new Borrow(), new GiveBack(), new GiveBack());
 
     [Fact]
-    public async Task Test_that_passed_with_an_earlier_release_must_keep_passing_unless_it_becomes_strict()
+    public async Task Sample_with_a_type_that_was_only_rejected_must_pass_and_excuse_no_such_type_in_the_list()
     {
         await CheckAsync(systemClock: false, new Borrow());
         string command = Convert.ToBase64String([3, .. Encoding.UTF8.GetBytes("Shop/Extend {}")]);
@@ -46,29 +46,8 @@ public sealed class NeverAcceptedSpec : IDisposable
             Path.Combine(_samples, "old.json"),
             $$"""{ "Version": 0, "Steps": [{ "Text": "", "Command": "{{command}}", "Result": "{{rejection}}" }], "Snapshot": null }""");
 
-        await StateMachineCheck.RunAsync(() => new Desk(systemClock: false), [new Borrow(), new Extend()], samples: _samples);
+        await CheckAsync(systemClock: false, new Borrow());
         Assert.Matches("(?s)^No Extend was.*No GiveBack was", await FailureAsync(systemClock: false, new Extend(), new GiveBack()));
-    }
-
-    [Theory]
-    [InlineData("")]
-    [InlineData("akka.loggers = []")]
-    public async Task Check_that_is_not_strict_must_report_the_type_and_pass(string settings)
-    {
-        // The writer stays open, because another test may be in the middle of a line.
-        (TextWriter console, StringWriter report) = (Console.Out, new StringWriter());
-        Console.SetOut(report);
-        try
-        {
-            await StateMachineCheck.RunAsync(() => new Desk(systemClock: false), [new Borrow(), new Extend()], null, _samples, settings);
-        }
-        finally
-        {
-            Console.SetOut(console);
-        }
-
-        Assert.Contains("No Extend was ever accepted", report.ToString());
-        Assert.Single(Directory.GetFiles(_samples, "*.json"));
     }
 
     private async Task<string> FailureAsync(bool systemClock, params IDeskCommand[] commands) =>

@@ -60,15 +60,15 @@ public sealed class StateMachineCheckSpec : IDisposable
     [Fact]
     public async Task Streamed_snapshots_must_be_checked_too()
     {
-        await StateMachineCheck.RunAsync(() => new OneByte(), [100, 100], samples: _samples);
-        await StateMachineCheck.RunAsync(() => new OneByte(), [1], samples: _samples);
-        await Assert.ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunAsync(() => new OneByte(), [300, 1]));
+        await StateMachineCheck.RunStrictAsync(() => new OneByte(), [100, 100], samples: _samples);
+        await StateMachineCheck.RunStrictAsync(() => new OneByte(), [1], samples: _samples);
+        await Assert.ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunStrictAsync(() => new OneByte(), [300, 1]));
     }
 
     private async Task<string> FailureAsync(Flaw flaw) =>
         (await Assert.ThrowsAsync<StateMachineCheckException>(() => CheckAsync(flaw))).Message;
 
-    private Task CheckAsync(Flaw flaw) => StateMachineCheck.RunAsync(
+    private Task CheckAsync(Flaw flaw) => StateMachineCheck.RunStrictAsync(
         () => new Shelf(flaw), [new Put("a", 1), new Put("b", 2), new Put("a", 0), new Put("c", 3), new Put("d", -1)], ["b"], _samples);
 
     private sealed record Put(string Key, int Value);

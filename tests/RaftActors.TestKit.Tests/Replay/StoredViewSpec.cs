@@ -51,10 +51,10 @@ public sealed class StoredViewSpec
     public async Task View_that_a_snapshot_cannot_keep_must_be_named_unless_Load_makes_it_again(string view, string what)
     {
         StateMachineCheckException found =
-            await Assert.ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunAsync(() => new Club(view), ["ann"]));
+            await Assert.ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunStrictAsync(() => new Club(view), ["ann"]));
 
         Assert.Contains($"State.View holds {what}", found.Message);
-        await StateMachineCheck.RunAsync(() => new Club(view, makesItAgain: true), ["ann", "bob"]);
+        await StateMachineCheck.RunStrictAsync(() => new Club(view, makesItAgain: true), ["ann", "bob"]);
     }
 
     [Theory]
@@ -63,7 +63,8 @@ public sealed class StoredViewSpec
     [InlineData("literal")]
     [InlineData("immutable")]
     [InlineData("own slice")]
-    public Task What_a_snapshot_keeps_must_pass(string view) => StateMachineCheck.RunAsync(() => new Club(view), ["ann", "bob", "eve"]);
+    public Task What_a_snapshot_keeps_must_pass(string view) =>
+        StateMachineCheck.RunStrictAsync(() => new Club(view), ["ann", "bob", "eve"]);
 
     private sealed class State
     {

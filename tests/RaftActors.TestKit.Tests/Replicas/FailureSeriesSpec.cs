@@ -124,8 +124,13 @@ public sealed class FailureSeriesSpec
     }
 
     [Fact]
-    public async Task Check_of_the_state_machine_must_still_fail() => Assert.Contains("oops", (await Assert
-        .ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunAsync(() => new SavedTill(Buggy), [new Ring("bug")]))).Message);
+    public async Task Check_of_the_state_machine_must_still_fail()
+    {
+        StateMachineCheckException found = await Assert.ThrowsAsync<StateMachineCheckException>(
+            () => StateMachineCheck.RunStrictAsync(() => new SavedTill(Buggy), [new Ring("bug")]));
+
+        Assert.Contains("oops", found.Message);
+    }
 
     private static bool IsBad(string text) => text.StartsWith("bug", StringComparison.Ordinal);
 

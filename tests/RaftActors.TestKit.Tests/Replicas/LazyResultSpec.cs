@@ -52,14 +52,14 @@ public sealed class LazyResultSpec
     public async Task Check_must_accept_what_the_runtime_replicates_and_name_what_it_cannot()
     {
         Reserve[] commands = [.. Enum.GetValues<Form>().Except([Form.FailsAfter, Form.ThrowsAfter]).Select(f => new Reserve(f, [$"{f}"]))];
-        await StateMachineCheck.RunAsync(() => new Hall(), [.. commands, new Reserve(Form.Iterator, [])]);
+        await StateMachineCheck.RunStrictAsync(() => new Hall(), [.. commands, new Reserve(Form.Iterator, [])]);
 
         Assert.Contains("rejected, but it changed the state", await FailureAsync([new Reserve(Form.Iterator, ["a", ""])]));
         Assert.Contains("changed the state", await FailureAsync(commands, new Reserve(Form.Query, ["asked"])));
 
         static async Task<string> FailureAsync(Reserve[] commands, params object[] queries) =>
-            (await Assert.ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunAsync(() => new Hall(), commands, queries)))
-            .Message;
+            (await Assert.ThrowsAsync<StateMachineCheckException>(
+                () => StateMachineCheck.RunStrictAsync(() => new Hall(), commands, queries))).Message;
     }
 
     private sealed record Reserve(Form Form, string[] Seats);

@@ -213,7 +213,7 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Silent))]
     public async Task Check_must_find_a_shared_state_that_no_result_shows(Type till)
     {
-        StateMachineCheckException found = await Assert.ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunAsync(
+        StateMachineCheckException found = await Assert.ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunStrictAsync(
             () => (IStateMachine<Pay, long>)Activator.CreateInstance(till, _books[One])!, [new Pay(100)], ["balance"]));
 
         Assert.Contains("has changed another", found.Message, StringComparison.Ordinal);

@@ -30,7 +30,7 @@ public sealed class StoreCheckSpec : IDisposable
     private async Task<string> FailureAsync(RegisterFlaw flaw) =>
         (await Assert.ThrowsAsync<StateMachineCheckException>(() => CheckAsync(flaw))).Message;
 
-    private Task CheckAsync(RegisterFlaw flaw) => StateMachineCheck.RunAsync(
+    private Task CheckAsync(RegisterFlaw flaw) => StateMachineCheck.RunStrictAsync(
         () => new Register(new StoreDisk { HasThreads = true }, flaw),
         [new Enter(1), new EnterTwice(2), new Enter(0), new Enter(3), new Enter(4)],
         [new Entered()],

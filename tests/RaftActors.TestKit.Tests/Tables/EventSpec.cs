@@ -201,11 +201,11 @@ public sealed class EventSpec
     [Fact]
     public async Task Check_must_find_an_event_that_differs_between_members()
     {
-        await StateMachineCheck.RunAsync(() => new Bell(), commands: [new Ring(2), new Mute()]);
+        await StateMachineCheck.RunStrictAsync(() => new Bell(), commands: [new Ring(2), new Mute()]);
         int instances = 0;
 
         StateMachineCheckException found = await Assert.ThrowsAsync<StateMachineCheckException>(
-            () => StateMachineCheck.RunAsync(() => new Bell { Offset = instances++ }, commands: [new Ring(2)]));
+            () => StateMachineCheck.RunStrictAsync(() => new Bell { Offset = instances++ }, commands: [new Ring(2)]));
 
         Assert.Contains("An event is", found.Message);
     }
@@ -214,7 +214,7 @@ public sealed class EventSpec
     public async Task Check_must_find_an_event_whose_version_is_never_reached()
     {
         StateMachineCheckException found = await Assert.ThrowsAsync<StateMachineCheckException>(
-            () => StateMachineCheck.RunAsync(() => new UnraisedBell(), commands: [new Mute()]));
+            () => StateMachineCheck.RunStrictAsync(() => new UnraisedBell(), commands: [new Mute()]));
 
         Assert.Contains("Tolled requires version 1, but StateMachineVersion is 0", found.Message);
     }

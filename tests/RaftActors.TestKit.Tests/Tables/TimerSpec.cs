@@ -339,7 +339,7 @@ public sealed class TimerSpec
     }
 
     [Fact]
-    public Task State_machine_check_must_supply_a_context() => StateMachineCheck.RunAsync<IDiaryCommand, object?>(
+    public Task State_machine_check_must_supply_a_context() => StateMachineCheck.RunStrictAsync<IDiaryCommand, object?>(
         () => new Diary(),
         [new Write("a"), new Remind("k", new Write("b"), Seconds(1)), new Repeat(2, Seconds(1)), new Count()],
         [new Lines()]);
