@@ -144,6 +144,8 @@ public sealed class BootstrapSpec : IAsyncLifetime
         await Assert.ThrowsAsync<RaftConfigurationException>(() => RaftBootstrap.RunAsync(system, Options(1, 0, [_members[0] with { Kind = MemberKind.Learner }], [])));
         await Assert.ThrowsAsync<BootstrapException>(() => RaftBootstrap.RunAsync(system, Options(1, 3, alone, []) with { StateMachine = () => new Mute() }));
         await Assert.ThrowsAsync<BootstrapException>(() => RaftBootstrap.RunAsync(system, Options(1, 3, alone, []) with { StateMachine = () => throw new InvalidOperationException("no state") }));
+        await Assert.ThrowsAsync<BootstrapException>(() => RaftBootstrap.RunAsync(
+            system, Options(1, 0, alone, []) with { StateMachine = () => throw new InvalidOperationException("no state") }));
         BootstrapException broken = await Assert.ThrowsAsync<BootstrapException>(() => RaftBootstrap.RunAsync(system, Options(1, 3, alone, ["a", "broken"])));
         Assert.Contains("told to", broken.Message, StringComparison.Ordinal);
 

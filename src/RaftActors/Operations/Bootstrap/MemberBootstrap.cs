@@ -97,19 +97,9 @@ internal sealed class MemberBootstrap(
         await journal.Ask<Akka.Done>(new OfflineJournal.Write(events), Timeout.InfiniteTimeSpan, cancellation).ConfigureAwait(false);
     }
 
-    private IStateMachine? CreateMachine()
-    {
-        try
-        {
-            return options.StateMachine is null ? null
-                : options.StateMachine() ?? throw new InvalidOperationException("BootstrapOptions.StateMachine returned null.");
-        }
-        catch (Exception) when (options.LastLogIndex == LogIndex.Zero)
-        {
-            // Releases up to 0.4.0 did not call it without an index, so programs may pass a factory that cannot work then.
-            return null;
-        }
-    }
+    private IStateMachine? CreateMachine() => options.StateMachine is null
+        ? null
+        : options.StateMachine() ?? throw new InvalidOperationException("BootstrapOptions.StateMachine returned null.");
 
     private async Task<RaftEvent[]> PrepareAsync(ulong incarnation, CancellationToken cancellation)
     {
