@@ -25,13 +25,6 @@ public static class RaftPluginExtensions
     /// the host stop the actor system last. <c>WithRaftClient</c> does the same.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
-    /// <param name="tls">Mutual TLS for all remoting of this actor system; null to leave it as it is.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static AkkaConfigurationBuilder WithRaftRemoting(this AkkaConfigurationBuilder builder, RaftTlsOptions? tls) =>
-        builder.WithRaftRemoting(tls, secret: null);
-
-    /// <summary>The same with either certificates or a secret.</summary>
-    /// <param name="builder">The actor system's builder.</param>
     /// <param name="tls">Mutual TLS with certificates, or null.</param>
     /// <param name="secret">The nodes' <see cref="RaftNodeOptions.Secret"/>, or null.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]

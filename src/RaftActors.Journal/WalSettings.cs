@@ -46,8 +46,6 @@ internal sealed record WalSettings
     /// <exception cref="ConfigurationException">A value makes no sense; says which and why.</exception>
     public static WalSettings From(Config config)
     {
-        // Does nothing any more, but a value that never made sense is still told.
-        _ = Bytes(config, "inline-writes-below", 0, 1024 * 1024);
         WalSettings settings = new()
         {
             ReplayFilter = ReplayFilterSettings.From(config),

@@ -50,7 +50,7 @@ internal static class ConnectionStrings
     {
         try
         {
-            // The second form is that of release 0.6.0, which did not quote the name.
+            // The second form is the short one that users write, without quotes around the name.
             return given == Of(database) || given == $"{Keyword}={database}" || DatabaseIn(given) == database;
         }
         catch (ArgumentException)

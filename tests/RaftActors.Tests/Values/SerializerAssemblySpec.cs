@@ -29,11 +29,6 @@ public sealed class SerializerAssemblySpec
     }
 
     [Fact]
-    public void Its_public_types_must_be_found_where_release_0_3_0_had_them() => Assert.All(
-        typeof(ValueCodec).Assembly.GetExportedTypes().Except([typeof(AddedLaterAttribute)]),
-        type => Assert.Same(type, Type.GetType($"{type.FullName}, RaftActors")));
-
-    [Fact]
     public void An_assembly_that_uses_only_its_attributes_must_belong_to_the_application()
     {
         PersistedAssemblyBuilder builder = new(new AssemblyName("OnlyContracts"), typeof(object).Assembly);

@@ -11,7 +11,7 @@ namespace RaftActors;
 /// <remarks>
 /// In an actor system with RaftActors' transport adapter, the system name <c>*</c> stands for that of the first node that answers.
 /// </remarks>
-public sealed partial class RaftAdmin
+public sealed class RaftAdmin
 {
     private static readonly TimeSpan BackupTimeout = TimeSpan.FromSeconds(30);
 

@@ -50,21 +50,17 @@ public sealed class AdministrationSpec
     }
 
     [Fact]
-    public async Task Answers_as_text_must_be_what_they_were_for_programs_that_read_them()
+    public async Task Leader_must_step_down_when_an_operator_asks_it()
     {
         await using TestCluster cluster = await TestCluster.StartRemotingAsync();
-        TestNode follower = await cluster.Follower();
-        string address = cluster.Members.Single(m => m.Id == follower.Stream.NodeId).Address;
-        RaftAdmin admin = new(follower.System);
-#pragma warning disable CS0618
-        string refused = await admin.TransferLeadershipAsync(address, "tests", cluster.Stream, new NodeId(99), Wait);
-        Assert.Contains(
-            "\"outcome\":\"refused\",\"refusal\":\"NoTarget\",\"reason\":\"member 99 cannot lead\"", refused, StringComparison.Ordinal);
-        string demoted = await admin.ChangeMemberAsync(
-            address, "tests", cluster.Stream, follower.Stream.NodeId, MemberKind.Learner, 3, Wait);
-        Assert.Matches("^{\"outcome\":\"done\",\"index\":[0-9]+,\"membership\":\"voters [0-9,]+ learners [0-9]\"", demoted);
-        Assert.Equal("{\"outcome\":\"done\"}", await admin.StepDownAsync(address, "tests", cluster.Stream, Wait));
-#pragma warning restore CS0618
+        TestNode leader = await cluster.Leader();
+        Term term = (await leader.Stream.GetStatusAsync()).Term;
+        string address = cluster.Members.Single(m => m.Id == leader.Stream.NodeId).Address;
+        RaftAdmin admin = new(cluster.Nodes.First(n => n != leader).System);
+
+        await admin.OperatorAt(address, "tests", cluster.Stream, Wait).StepDownAsync();
+
+        await leader.Until(s => s.Term > term);
     }
 
     [Fact]
