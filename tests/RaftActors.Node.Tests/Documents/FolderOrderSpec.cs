@@ -21,7 +21,7 @@ public sealed class FolderOrderSpec
 
     [Fact]
     public void The_layers_must_be_in_the_order_of_the_design() => Assert.Equal(
-        ["Api", "Operations", "Host", "Member", "Client", "Compatibility", "Network", "Diagnostics", "Configuration", "Scheduling"],
+        ["Api", "Operations", "Host", "Member", "Client", "Network", "Diagnostics", "Configuration", "Scheduling"],
         _order.Select(folder => folder.Split('/')[0]).Where((layer, row) => row == 0 || !IsIn(_order[row - 1], layer)));
 
     [Fact]
