@@ -24,7 +24,7 @@ internal static class Analysis
         List<Visit> visits = Walk(graph, entries, reporting);
 
         KnownApis apis = new(graph);
-        EfContexts contexts = new(graph, entries);
+        EfContexts contexts = new(graph);
         MutableStatics statics = new(graph, owners);
         HashOrder order = new(
             graph, owners, reporting, [.. visits.Where(visit => visit.Rules.HasFlag(Rule.HashOrder)).Select(visit => visit.Routine)]);
@@ -36,7 +36,7 @@ internal static class Analysis
             Routine routine = visit.Routine;
             IEnumerable<Finding> findings = routine.Operations
                 .Where(operation => !Sinks.IsSink(operation))
-                .Select(operation => contexts.Check(operation) ?? apis.Check(operation, routine) ?? CultureUse.Check(operation)
+                .Select(operation => EfContexts.Check(operation) ?? apis.Check(operation, routine) ?? CultureUse.Check(operation)
                     ?? Conversions.Check(operation) ?? statics.Check(operation, routine))
                 .OfType<Finding>()
                 .Where(finding => visit.Rules.HasFlag(finding.Rule) && !contexts.IsHarmless(finding))

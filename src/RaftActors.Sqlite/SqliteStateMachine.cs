@@ -16,7 +16,7 @@ namespace RaftActors.Sqlite;
 /// A rejected command leaves no change. A statement that violates a constraint, or that is refused because it could differ between members,
 /// throws a <see cref="Microsoft.Data.Sqlite.SqliteException"/>, which rejects the command unless it is caught.
 /// </remarks>
-public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateInSqlite
+public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateInSqlite, IGeneratesKeys
 {
     private readonly StateConnection _connection = new();
     private volatile string? _previousSqlite;
@@ -34,7 +34,7 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateIn
     /// <exception cref="InvalidOperationException">No command is being applied.</exception>
     protected DbTransaction Transaction => _connection.Session?.Phase is Phase.Command or Phase.VersionRaise
         ? _connection.Transaction
-        : throw new InvalidOperationException("No command is being applied.");
+        : throw NoCommand();
 
     /// <summary>
     /// The work after which the SQL of a command or timer is interrupted, in steps of SQLite's virtual machine; a billion by default.
@@ -70,10 +70,32 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateIn
     /// <inheritdoc/>
     string? IStateInSqlite.PreviousSqlite => _previousSqlite;
 
+    /// <inheritdoc/>
+    StreamId IGeneratesKeys.Stream { get; set; }
+
     /// <summary>Creates or changes the schema, which nothing else may. Every member runs it once, at the same log index.</summary>
     /// <param name="previous">The version of the schema so far; 0 for an empty database.</param>
     /// <param name="current">The version that it must have afterwards.</param>
     public abstract void OnVersionRaised(int previous, int current);
+
+    /// <summary>
+    /// Generates a key that is equal on all members and in a replay. Like <c>random()</c>, it follows from a secret seed in the log entry,
+    /// and is as unpredictable as one of <see cref="Guid.NewGuid"/>.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">No command is being applied, or another thread is applying it.</exception>
+    protected Guid NewGuid()
+    {
+        if (_connection.Session is not WriteSession { Phase: Phase.Command or Phase.VersionRaise } session)
+        {
+            throw NoCommand();
+        }
+
+        lock (session.Gate)
+        {
+            session.CheckAccess();
+            return session.NewGuid(((IGeneratesKeys)this).Stream);
+        }
+    }
 
     /// <inheritdoc/>
     string? IStateInSqlite.Describe(byte[] command) => Describe(command);
@@ -94,6 +116,8 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateIn
 
     /// <inheritdoc cref="Internal.Members.FsmCaller.Stores.IPurgeableStore.IsDeleting"/>
     internal virtual bool IsDeleting() => false;
+
+    private static InvalidOperationException NoCommand() => new("No command is being applied.");
 
     private static CommandRejectedException NoJournal() => new("The stream is not a journal of RaftActors.Persistence.");
 

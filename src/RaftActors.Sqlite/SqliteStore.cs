@@ -53,8 +53,6 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
     public Exception? Failure => _failure.First;
 
-    public string Folder => Path.GetDirectoryName(_file)!;
-
     public bool IsInBatch => _isInBatch;
 
     public bool NeedsCommit => Call(0, static (_, open, _) => open.HasSurplusPages);

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests;
 
-/// <summary>The data folders and the backup that a release has written, under their unchanged application.</summary>
+/// <summary>The data folders and the backup that a release has written, under their application.</summary>
 /// <param name="commit">The release, as the archive's name has it.</param>
 /// <param name="application">Its project in <c>ReleasedData</c>.</param>
 public abstract class ReleasedApplicationSpec(string commit, string application, ITestOutputHelper output) : IDisposable
@@ -21,6 +21,9 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
 
     /// <summary>The backup file or folder.</summary>
     protected virtual string Backup => Released($"{application.ToLowerInvariant()}.backup");
+
+    /// <summary>The source files that have been changed, by the upgrade steps of the changelog.</summary>
+    protected virtual string[] PortedFiles => [];
 
     public void Dispose()
     {
@@ -40,9 +43,14 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
     }
 
     [Fact]
-    public void Application_must_have_the_source_of_the_archive() => Assert.All(Directory.GetFiles(Released("app")), file => Assert.Equal(
-        File.ReadLines(file),
-        File.ReadLines(Path.Combine(Repository.Root, "tests/Shared/ReleasedData", application, Path.GetFileName(file)))));
+    public void Application_must_have_the_source_of_the_archive()
+    {
+        IEnumerable<string> unchanged = Directory.GetFiles(Released("app")).Select(file => Path.GetFileName(file)).Except(PortedFiles);
+
+        Assert.All(unchanged, file => Assert.Equal(
+            File.ReadLines(Released($"app/{file}")),
+            File.ReadLines(Path.Combine(Repository.Root, "tests/Shared/ReleasedData", application, file))));
+    }
 
     protected abstract Task StartAndCheckAsync(int[] nodes, params string[] options);
 

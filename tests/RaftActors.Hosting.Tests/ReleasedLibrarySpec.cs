@@ -4,12 +4,29 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests;
 
-/// <summary>EF Core, a view of a dictionary, a state that has moved to SQLite, and commands that threw, of release 0.5.0.</summary>
+/// <summary>
+/// A <c>DbContextStateMachine</c> that has since been ported, a view of a dictionary, a state that has moved to SQLite, and commands that
+/// threw, of release 0.5.0.
+/// </summary>
 public sealed class ReleasedLibrarySpec(ITestOutputHelper output) : ReleasedApplicationSpec("ed5a6fa0", "Library", output)
 {
+    protected override string[] PortedFiles => ["Machines.cs"];
+
+    [Fact]
+    public Task Port_must_replay_what_a_store_has_lost_with_the_same_keys()
+    {
+        // Without SQLite's write-ahead log, as after a power failure, the store of the killed node ends before the book "Drei".
+        string store = Released($"data/3/state/raft-stream-{RaftStreamOptions.IdOf("shelves")}-node-3-state/store/state.db");
+        Assert.True(File.Exists($"{store}-wal"));
+        File.Delete($"{store}-wal");
+        File.Delete($"{store}-shm");
+
+        return OpenDataAsync();
+    }
+
     protected override async Task StartAndCheckAsync(int[] nodes, params string[] options)
     {
-        // On a busy machine, EF Core takes many seconds to compile its first command.
+        // On a busy machine, EF Core takes many seconds to compile its first query.
         Start(nodes, "raft-actors.stream-defaults.client-timeout = 30s", options);
         foreach (int node in nodes)
         {

@@ -7,14 +7,7 @@ internal sealed record EntryPoint(INamedTypeSymbol Machine, IMethodSymbol Method
         ? $"{Method.Title()}({Method.Parameters[0].Type.ToDisplayString(SymbolDisplayFormat.MinimallyQualifiedFormat)})"
         : Method.Title();
 
-    public static IEnumerable<EntryPoint> In(Hierarchy hierarchy) => OfMachines(hierarchy).Concat(OfEfCore(hierarchy));
-
-    /// <summary>Null unless it is a <c>DbContextStateMachine</c>.</summary>
-    public static ITypeSymbol? ContextOf(INamedTypeSymbol machine) => machine.AndBases()
-        .FirstOrDefault(type => type.Name == "DbContextStateMachine" && type.Namespace() == "RaftActors.EntityFrameworkCore")
-        ?.TypeArguments[0];
-
-    private static IEnumerable<EntryPoint> OfMachines(Hierarchy hierarchy) =>
+    public static IEnumerable<EntryPoint> In(Hierarchy hierarchy) =>
         from type in hierarchy.Types
         from declared in type.AllInterfaces.Concat(type.AndBases().Skip(1))
         where IsContract(declared)
@@ -24,24 +17,6 @@ internal sealed record EntryPoint(INamedTypeSymbol Machine, IMethodSymbol Method
         let method = hierarchy.Implementation(type, member)
         where method is not null && hierarchy.IsOwn(method)
         select new EntryPoint(type, method, rules);
-
-    // What EF Core calls within a command or a raise. Value comparers need hash codes, which are never stored.
-    private static IEnumerable<EntryPoint> OfEfCore(Hierarchy hierarchy) =>
-        from machine in hierarchy.Types
-        let context = ContextOf(machine)
-        where context is not null
-        from type in hierarchy.Types
-        from method in type.GetMembers().OfType<IMethodSymbol>()
-        where method.Name switch
-        {
-            "OnModelCreating" => context.AndBases().Any(type.Same),
-            "Up" => type.GetAttributes().Any(a => a.ConstructorArguments.Any(of => of.Kind == TypedConstantKind.Type
-                && context.Same(of.Value as ISymbol))),
-            "Next" => type.Is("Microsoft.EntityFrameworkCore.ValueGeneration.ValueGenerator"),
-            "SavingChanges" or "SavingChangesAsync" => type.Is("Microsoft.EntityFrameworkCore.Diagnostics.ISaveChangesInterceptor"),
-            _ => false,
-        }
-        select new EntryPoint(machine, method, Rule.Values & ~Rule.HashCode);
 
     // By name, with any number of type arguments.
     private static bool IsContract(INamedTypeSymbol type) => type.Name switch

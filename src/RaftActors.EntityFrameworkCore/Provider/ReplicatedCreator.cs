@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.EntityFrameworkCore.Storage;
 using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
-using RaftActors.EntityFrameworkCore.Services;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Provider;

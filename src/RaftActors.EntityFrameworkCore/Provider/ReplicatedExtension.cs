@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
-using RaftActors.EntityFrameworkCore.Services;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
 

@@ -19,9 +19,6 @@ internal sealed class StateConnection : DbConnection
 
     public DbTransaction Transaction { get; }
 
-    /// <summary>Off for plain SQL: commands in existing logs were rejected for beginning a transaction, and a replay must agree.</summary>
-    public bool AllowsNestedTransactions { get; set; }
-
     [AllowNull]
     public override string ConnectionString
     {
@@ -48,7 +45,7 @@ internal sealed class StateConnection : DbConnection
     }
 
     protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
-        AllowsNestedTransactions ? new NestedTransaction(this) : throw Rejections.Refusal(StatementRules.OwnTransaction);
+        throw Rejections.Refusal(StatementRules.OwnTransaction);
 
     protected override DbCommand CreateDbCommand() => new StateCommand(this);
 

@@ -71,7 +71,6 @@ internal sealed class QueryView : IStoreView
 
     public void Dispose()
     {
-        Session.EndUnitOfWork();
         _current = null;
         Close();
         _registration.Dispose();

@@ -12,11 +12,9 @@ internal static class Rejections
 
     public static SqliteException Marked(SqliteException e)
     {
-        Mark(e, e.Message);
+        e.Data[Key] = e.Message;
         return e;
     }
-
-    public static void Mark(Exception e, string reason) => e.Data[Key] = reason;
 
     /// <summary>Libraries wrap the errors of their SQL, as EF Core does in <c>DbUpdateException</c>.</summary>
     public static string? ReasonOf(Exception? e) => e is null ? null : e.Data[Key] as string ?? ReasonOf(e.InnerException);

@@ -27,10 +27,6 @@ internal class Session : IDisposable
         db.Regexp.OnTimeout = OnTimeout;
     }
 
-    /// <summary>The replicated time of the command that this thread is applying; null if there is none.</summary>
-    [field: ThreadStatic]
-    public static DateTimeOffset? NowOfThread { get; protected set; }
-
     public Database Database { get; }
 
     public Lock Gate { get; }
@@ -53,9 +49,6 @@ internal class Session : IDisposable
 
     /// <summary>Once it is set, all further SQL of the command or query throws it.</summary>
     public Exception? Interruption { get; protected set; }
-
-    /// <summary>What a library keeps for the running command, query or callback. It ends with that.</summary>
-    public IUnitOfWork? UnitOfWork { get; set; }
 
     /// <summary>The query has taken too long for this connection, and has to <see cref="Move"/>.</summary>
     public bool IsMoving => _target is not null;
@@ -87,7 +80,6 @@ internal class Session : IDisposable
     {
         lock (Gate)
         {
-            EndUnitOfWork();
             CloseReaders();
             (_query, _target, Interruption, _askQueryAt) = (query, null, null, 0);
             Meter.Reset();
@@ -104,7 +96,6 @@ internal class Session : IDisposable
             Readers[^1].MoveTo(view.Session);
         }
 
-        (view.Session.UnitOfWork, UnitOfWork) = (UnitOfWork, null);
         SetQuery(null);
         view.Enter();
         Gate.Exit();
@@ -126,12 +117,6 @@ internal class Session : IDisposable
 
     /// <summary>Makes the running statement fail with this error, and all that follow it in the same query or transaction.</summary>
     public void Interrupt(Exception error) => Interruption ??= error;
-
-    public void EndUnitOfWork()
-    {
-        (IUnitOfWork? ended, UnitOfWork) = (UnitOfWork, null);
-        ended?.Discard();
-    }
 
     public void Add(IOpenReader reader) => Readers.Add(reader);
 

@@ -27,12 +27,12 @@ internal class WriteSession(
     private readonly Savepoint _statement = new(db, "statement");
 
     /// <summary>
-    /// The savepoint of a transaction that the handler begins within its command. Such transactions may be nested, and each opens it once
-    /// more.
+    /// The savepoint of a transaction within a command, or within a client's private copy of the database (<see cref="Clients.Draft"/>).
+    /// Such transactions may be nested, and each opens it once more.
     /// </summary>
     private readonly Savepoint _nested = new(db, "nested");
 
-    /// <summary>The transactions that the handler has begun within this command and not ended yet, outermost first.</summary>
+    /// <summary>The nested transactions that have begun and not ended yet, outermost first.</summary>
     private readonly List<NestedStart> _openNested = [];
 
     /// <summary>The state of the content digest when the command began, to which an undo returns.</summary>
@@ -141,11 +141,9 @@ internal class WriteSession(
     /// </summary>
     public void Begin(Phase phase, EntryId id, DateTimeOffset now, UInt128 seed)
     {
-        EndUnitOfWork();
         CloseReaders();
         Phase = phase;
         Now = now;
-        NowOfThread = now;
         _commandThreadId = Environment.CurrentManagedThreadId;
         _hasWritten = false;
         _indexError = null;
@@ -175,26 +173,23 @@ internal class WriteSession(
 
     /// <summary>
     /// Ends the command or version raise (migration), and keeps or undoes its writes. Even with <paramref name="keepChanges"/>, they are
-    /// undone and the method throws if the command has met a fatal error, left a transaction open, or violates a foreign key.
+    /// undone and the method throws if the command has met a fatal error or violates a foreign key.
     /// </summary>
     /// <exception cref="CommandAbortedException">The handler has caught an error that fails its command.</exception>
     public void End(bool keepChanges)
     {
         CloseReaders();
         bool isRaise = Phase == Phase.VersionRaise;
-        Exception? unfinished = keepChanges ? FindUnfinished() : null;
         _openNested.Clear();
-        EndUnitOfWork();
 
         // A conflict that has rolled back the transaction is an ordinary rejection, unless the handler has caught it and continued.
         bool isRejectedByConflict = HasRolledBack && !keepChanges;
-        Exception? fatal = isRejectedByConflict ? null : FatalError ?? unfinished;
+        Exception? fatal = isRejectedByConflict ? null : FatalError;
         HasUsedRandomness = Functions.Random != _randomAtStart;
         FollowsSqlite = false;
         CountsAsSqlite = false;
         Phase = Phase.Reading;
         Now = null;
-        NowOfThread = null;
         Interruption = null;
         object? violatingTable = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
         if (keepChanges && Database.HasDeferredViolations)
@@ -577,14 +572,6 @@ internal class WriteSession(
 
         return _hasWritten ? _statement : _command;
     }
-
-    /// <summary>
-    /// Returns the error for work that the handler has left unfinished at the end of its command: an open nested transaction, or whatever
-    /// its unit of work reports. Null if there is none.
-    /// </summary>
-    private Exception? FindUnfinished() => _openNested.Count > 0
-        ? new InvalidOperationException("The handler has left a transaction open. Commit it, or dispose it to roll it back.")
-        : UnitOfWork?.FindUnfinished();
 
     /// <summary>
     /// Makes <c>changes()</c> use SQLite's own count for the next statement, which calls it from a trigger, a view or a table's definition.

@@ -1,5 +1,3 @@
-extern alias OrdersExample;
-
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Hosting;
@@ -8,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Coordination;
+using RaftActors.EntityFrameworkCore;
 using RaftActors.Persistence;
 using RaftActors.Tests.Shared;
 
@@ -50,7 +49,7 @@ public sealed class TestNodeSpec : IDisposable
     public async Task Test_node_must_not_import_the_application_s_database()
     {
         using IHost host = Build(services => services.AddRaftTestNode().AddAkka(
-            "shop", akka => akka.WithRaftStream<OrdersExample::Orders.Shop>("shop", s => s.ImportFrom(_real.File("gone.db"), 1))));
+            "shop", akka => akka.WithRaftStream<RaftDatabase>("shop", s => s.ImportFrom(_real.File("gone.db"), 1))));
 
         await host.StartAsync();
 

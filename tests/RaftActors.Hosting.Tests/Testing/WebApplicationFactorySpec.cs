@@ -1,5 +1,5 @@
 extern alias JobsExample;
-extern alias OrdersExample;
+extern alias ReleasedLibrary;
 extern alias WebCluster;
 extern alias WebCounter;
 
@@ -63,16 +63,16 @@ public sealed class WebApplicationFactorySpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public async Task State_behind_EF_Core_must_be_migrated_and_deleted()
+    public async Task State_on_disk_must_be_migrated_and_deleted()
     {
         string folder;
-        await using (WebApplicationFactory<OrdersExample::Orders.Shop> factory = new())
+        await using (WebApplicationFactory<ReleasedLibrary::Library.Shelves> factory = new())
         {
-            WebApplicationFactory<OrdersExample::Orders.Shop> app = Tested(factory, ("Raft:Finalize", "Manual"));
+            WebApplicationFactory<ReleasedLibrary::Library.Shelves> app = Tested(factory, ("Raft:Finalize", "Manual"));
             HttpClient http = app.CreateClient();
             Assert.Equal("Healthy", await http.GetStringAsync("/health/ready"));
-            (await http.PutAsJsonAsync<decimal[]>("/orders/1", [2, 3])).EnsureSuccessStatusCode();
-            Assert.Equal(5, await http.GetFromJsonAsync<decimal>("/revenue"));
+            (await http.PostAsJsonAsync("/books", new { Title = "Eins", Price = 10, Copies = 2 })).EnsureSuccessStatusCode();
+            Assert.Contains("\"price\":5.0", await http.GetStringAsync("/books"), StringComparison.Ordinal);
             folder = TestNodeSpec.FolderOf(app.Services);
             Assert.NotEmpty(Directory.GetFiles(folder, "state.db", SearchOption.AllDirectories));
         }

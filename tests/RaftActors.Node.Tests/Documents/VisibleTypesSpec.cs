@@ -20,7 +20,7 @@ public sealed class VisibleTypesSpec
     [
         typeof(RaftStream), typeof(RaftCore), typeof(RaftNodeOptions), typeof(RaftJournal), typeof(RaftTransport), typeof(LocalCluster),
         typeof(Dcf.Dcf), typeof(Coordination.RaftLocks), typeof(FormerNameAttribute), typeof(Sqlite.SqliteStateMachine),
-        typeof(Persistence.RaftPersistence), typeof(EntityFrameworkCore.DbContextStateMachine<>), typeof(Clustering.RaftClusterExtensions),
+        typeof(Persistence.RaftPersistence), typeof(EntityFrameworkCore.RaftDatabase), typeof(Clustering.RaftClusterExtensions),
         typeof(EntityFrameworkCore.RaftDatabaseExtensions),
     ];
 

@@ -3,11 +3,9 @@ using Microsoft.EntityFrameworkCore.ValueGeneration;
 
 namespace RaftActors.Sqlite.Tests.EntityFramework;
 
-/// <summary>A context as a tutorial has it, with a file in <c>OnConfiguring</c>, and with every kind of key and relationship.</summary>
-internal sealed class Library(DbContextOptions<Library> options) : DbContext(options)
+/// <summary>A context with every kind of key and relationship.</summary>
+internal sealed class Library(DbContextOptions options) : DbContext(options)
 {
-    public bool IsPlain { get; init; }
-
     public DbSet<Author> Authors => Set<Author>();
 
     public DbSet<Book> Books => Set<Book>();
@@ -15,9 +13,6 @@ internal sealed class Library(DbContextOptions<Library> options) : DbContext(opt
     public DbSet<Genre> Genres => Set<Genre>();
 
     public DbSet<Loan> Loans => Set<Loan>();
-
-    protected override void OnConfiguring(DbContextOptionsBuilder optionsBuilder) =>
-        _ = IsPlain ? optionsBuilder : optionsBuilder.UseSqlite("Data Source=/no/such/folder/library.db");
 
     protected override void OnModelCreating(ModelBuilder modelBuilder)
     {

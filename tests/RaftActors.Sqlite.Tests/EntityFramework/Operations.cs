@@ -95,11 +95,7 @@ internal static class Operations
             db.Authors.Where(a => a.Name == "Gus").ExecuteDelete(),
             db.Database.ExecuteSql($"UPDATE Authors SET Revision = Revision + {2}")),
         ["overflow"] = db => db.Books.ExecuteUpdate(set => set.SetProperty(b => b.Price, b => b.Price * decimal.MaxValue)),
-        ["asynchronous"] = db =>
-        {
-            Task<int> work = RenameAsync(db);
-            return work.IsCompleted ? work.Result : -1;
-        },
+        ["asynchronous"] = db => Task.Run(() => RenameAsync(db)).Result,
         ["cascade"] = db =>
         {
             db.Remove(db.Books.Include(b => b.Genres).Single(b => b.Id == 4));

@@ -59,6 +59,7 @@ public sealed class SharedFieldsSpec
     [InlineData(typeof(DbContextOptions<DbContext>), true)]
     [InlineData(typeof(ValueConverter<long, string>), true)]
     [InlineData(typeof(ValueComparer<long>), true)]
+    [InlineData(typeof(Func<DbContext, long>), true)]
     [InlineData(typeof(Own.ILogger), false)]
     [InlineData(typeof(Own.ActivitySource), false)]
     public void Service_must_be_shareable_by_its_library_and_not_by_its_name(Type service, bool isShareable) =>

@@ -19,7 +19,7 @@ public sealed class NextEfCoreSpec
         [typeof(ApplicationSpec), typeof(CommandEventsSpec), typeof(CallsSpec), typeof(ChoiceOfDatabaseSpec)];
 
     [Fact]
-    public async Task UseRaft_must_work_and_the_state_machine_must_be_refused()
+    public async Task UseRaft_must_work()
     {
         using TemporaryFolder folder = new();
         string host = await NextRuntime.InstallAsync(Directory.CreateDirectory(folder.File("dotnet")).FullName);
@@ -28,14 +28,13 @@ public sealed class NextEfCoreSpec
         await ReplaceAsync(Packages, "11.0.0");
         await ReplaceAsync(["SQLitePCLRaw.core"], "3.0.5");
 
-        ProcessResult works = await RunAsync($"{nameof(PartsSpec)}.UseRaft_|{string.Join('|', Specs.Select(spec => spec.FullName))}");
-        ProcessResult refused = await RunAsync(typeof(ClockSpec).FullName!);
+        ProcessResult works = await RunAsync(
+            $"{nameof(InternalApiSpec)}.Package_must_use_|{string.Join('|', Specs.Select(spec => spec.FullName))}");
 
-        works.MustBe(0, $"Passed {typeof(PartsSpec).FullName}").MustBe(0, $"Passed {typeof(ApplicationSpec).FullName}");
-        refused.MustBe(1, "works only with EF Core 10, but the application has EF Core 11");
+        works.MustBe(0, $"Passed {typeof(InternalApiSpec).FullName}").MustBe(0, $"Passed {typeof(ApplicationSpec).FullName}");
 
         Task<ProcessResult> RunAsync(string filter) => new TestProgram(
-                TestProgram.DotnetHost, "test", Path.Combine(tests, Path.GetFileName(typeof(PartsSpec).Assembly.Location)),
+                TestProgram.DotnetHost, "test", Path.Combine(tests, Path.GetFileName(typeof(InternalApiSpec).Assembly.Location)),
                 "--filter", $"({filter})&Tier!=Extended", "--logger", "console;verbosity=normal",
                 "--", $"RunConfiguration.DotNetHostPath={host}")
             .In(folder.Path).With("DOTNET_ROLL_FORWARD", "Major").RunAsync();

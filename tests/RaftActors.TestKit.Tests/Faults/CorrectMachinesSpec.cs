@@ -1,6 +1,5 @@
 using Dapper;
 using Jobs;
-using Orders;
 using RaftActors.Tests.Shared;
 using RaftApp;
 using Reservations;
@@ -25,10 +24,6 @@ public sealed class CorrectMachinesSpec
     [Fact]
     public Task The_tutorial_in_SQLite_must_pass() =>
         CheckAsync(() => new Reviews(), [new Review("a", 5), new Review("a", 2), new Review("b", 9)], new RatingOf("a"));
-
-    [Fact]
-    public Task The_orders_in_EF_Core_must_pass() =>
-        CheckAsync(() => new Shop(), [.. Enumerable.Range(1, 20).Select(n => new Place($"n{n}", [n, 2.5m]))], new Revenue());
 
     [Fact]
     public Task The_job_queue_must_pass() => CheckAsync(

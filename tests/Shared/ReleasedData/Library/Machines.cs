@@ -1,7 +1,6 @@
 using Dapper;
 using Microsoft.EntityFrameworkCore;
 using RaftActors;
-using RaftActors.EntityFrameworkCore;
 using RaftActors.Sqlite;
 
 namespace Library;
@@ -22,20 +21,31 @@ public sealed class Context(DbContextOptions<Context> options) : DbContext(optio
     public DbSet<Book> Books => Set<Book>();
 }
 
-/// <summary>EF Core. With no copies, a command throws after it has saved.</summary>
-public sealed class Shelves : DbContextStateMachine<Context>, IStateMachine<Buy>, ITimedApply<Buy, Guid>, IAnswer<AllBooks, List<Book>>
+/// <summary>It was a DbContextStateMachine, and is ported by the steps of the changelog. With no copies, a command throws.</summary>
+public sealed class Shelves : SqliteStateMachine, IStateMachine<Buy>, ITimedApply<Buy, Guid>, IAnswer<AllBooks, List<Book>>
 {
+    // From "dotnet ef dbcontext script".
+    public override void OnVersionRaised(int previous, int current) => Connection.Execute("""
+        CREATE TABLE "Books" (
+            "Id" TEXT NOT NULL CONSTRAINT "PK_Books" PRIMARY KEY,
+            "Title" TEXT NOT NULL,
+            "Price" TEXT NOT NULL,
+            "At" TEXT NOT NULL
+        );
+        """);
+
     public Guid Apply(Buy command, IApplyContext context)
     {
-        Book book = new() { Title = command.Title, At = context.Now.UtcDateTime };
-        Db.Books.Add(book);
-        Db.SaveChanges();
-        book.Price = command.Price / command.Copies;
-        Db.SaveChanges();
+        Book book = new() { Id = NewGuid(), Title = command.Title, Price = command.Price / command.Copies, At = context.Now.UtcDateTime };
+        Connection.Execute("INSERT INTO Books VALUES (@Id, @Title, @Price, @At)", book);
         return book.Id;
     }
 
-    public List<Book> Answer(AllBooks query) => [.. Db.Books.AsNoTracking().OrderBy(book => book.Price)];
+    public List<Book> Answer(AllBooks query)
+    {
+        using Context db = new(new DbContextOptionsBuilder<Context>().UseSqlite(Connection).Options);
+        return [.. db.Books.AsNoTracking().OrderBy(book => book.Price)];
+    }
 }
 
 public sealed record Charge(string Who, long Cents, long Parts) : ICommand<long>;

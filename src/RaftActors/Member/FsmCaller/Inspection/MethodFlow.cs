@@ -31,19 +31,15 @@ internal sealed class MethodFlow
                  from operand in user.Item.Index()
                  from load in operand.Item
                  select (Load: load, Use: (user.Index, operand.Index))).ToLookup(static u => u.Load, static u => u.Use);
-        _accesses = IndexesOf(static next => next.Verb is "ldloc" or "ldloca" or "stloc" or "ldarg" or "ldarga" or "starg")
+        _accesses = Enumerable.Range(0, Code.Count)
+            .Where(at => Code[at].Verb is "ldloc" or "ldloca" or "stloc" or "ldarg" or "ldarga" or "starg")
             .ToLookup(at => VariableOf(Code[at]));
     }
 
     public List<Instruction> Code { get; }
 
-    public IEnumerable<int> IndexesOf(Func<Instruction, bool> matches) => Enumerable.Range(0, Code.Count).Where(at => matches(Code[at]));
-
     /// <summary>For each operand of an instruction, the instructions that may have pushed it.</summary>
     public int[][] OperandsOf(int at) => _operands[at];
-
-    /// <summary>The instructions that may have pushed an operand. The receiver of a call is operand 0.</summary>
-    public int[] OriginsOf(int at, int operand) => _operands[at].ElementAtOrDefault(operand) ?? [];
 
     /// <summary>The instructions that may consume the value which an instruction pushes, each with the position of that operand.</summary>
     public IEnumerable<(int At, int Operand)> UsesOf(int load) => _uses[load];
@@ -51,20 +47,12 @@ internal sealed class MethodFlow
     /// <summary>All loads and stores of the variable or argument that an instruction names.</summary>
     public IEnumerable<int> AccessesOf(Instruction variable) => _accesses[VariableOf(variable)];
 
-    /// <summary>The loads of a variable or an argument that may see what an instruction has written to it.</summary>
-    public IEnumerable<int> LoadsAfter(int write, Instruction variable) =>
-        AccessesOf(variable).Where(load => !Overwrites(load) && Reaches(write, load, OverwriteBefore(load)));
-
     /// <summary>The stores whose value the load of a variable may see.</summary>
     public IEnumerable<int> StoresBefore(int load)
     {
         int? overwrite = OverwriteBefore(load);
         return AccessesOf(Code[load]).Where(store => Code[store].Verb is "stloc" or "starg" && Reaches(store, load, overwrite));
     }
-
-    /// <summary>Whether the instruction is the whole right side of a <c>??</c>.</summary>
-    public bool IsFallback(int at) => at > 3 && Code[(at - 3)..at] is [{ Verb: "dup" }, { Verb: "brtrue" }, { Verb: "pop" }]
-        && _jumps.Contains((at - 2, at + 1));
 
     private static (bool IsLocal, int Number) VariableOf(Instruction access) =>
         (access.Verb is "ldloc" or "ldloca" or "stloc", access.Number);

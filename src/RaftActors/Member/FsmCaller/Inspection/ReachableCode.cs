@@ -231,12 +231,7 @@ internal sealed class ReachableCode
         UsesThreads |= owner == typeof(Parallel) || owner == typeof(ParallelEnumerable) || owner == typeof(ThreadPool)
             || (owner.Namespace is "System.Threading" or "System.Threading.Tasks"
                 && called.Name is "Run" or "Start" or "StartNew" or "ContinueWith" or "Yield" or "Delay");
-        if (called.Name == "get_Db" && owner.Namespace == "RaftActors.EntityFrameworkCore")
-        {
-            // It calls the state machine back, for a new DbContext.
-            Add(MethodsOf(_machine).Where(static method => method.Name == "CreateContext"));
-        }
-        else if (called.IsConstructor)
+        if (called.IsConstructor)
         {
             // Libraries call these, as the serializer does with the getters of a result.
             Add(MethodsOf(owner).Where(static method => method.IsVirtual || method.Name.StartsWith("get_", StringComparison.Ordinal)));

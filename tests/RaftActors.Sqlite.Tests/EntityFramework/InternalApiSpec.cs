@@ -3,70 +3,36 @@ using System.Reflection.Emit;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using RaftActors.EntityFrameworkCore;
-using RaftActors.EntityFrameworkCore.ContextStateMachine;
 using RaftActors.Internal.Members.FsmCaller.Inspection;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.EntityFramework;
 
-/// <summary>
-/// The package has two parts. That of <c>DbContextStateMachine</c> uses EF Core's internal APIs. That of <c>UseRaft</c> must run on later
-/// versions of EF Core, so it uses neither those nor the other part. This reads the compiled code.
-/// </summary>
-public sealed class PartsSpec
+/// <summary>The package must run on later versions of EF Core, so its compiled code may use none of the internal APIs.</summary>
+public sealed class InternalApiSpec
 {
     private const BindingFlags Declared =
         BindingFlags.DeclaredOnly | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     [Fact]
-    public void UseRaft_must_use_neither_internal_APIs_nor_the_state_machine_s_types()
+    public void Package_must_use_no_internal_API_of_EF_Core()
     {
         IEnumerable<string> uses =
-            from type in LoadableTypes()
-            where !IsOfStateMachine(type)
+            from type in typeof(RaftDatabase).Assembly.GetTypes()
             from used in UsesOf(type)
-            where IsInternalApi(used) || (used is Type other && IsOfStateMachine(other))
+            where IsInternalApi(used)
             select $"{type} uses {used}";
 
         Assert.Empty(uses.Distinct());
     }
 
     [Fact]
-    public void State_machine_must_use_only_the_known_internal_types()
+    public void Package_for_plain_SQL_must_not_depend_on_EF_Core()
     {
-        IEnumerable<MemberInfo> used = LoadableTypes().Where(IsOfStateMachine).SelectMany(UsesOf).Where(IsInternalApi);
-
-        Assert.Equal(
-            ["DbContextServices", "IDbContextServices", "IRuntimeModel", "SqliteModelValidator"],
-            used.Select(member => (member as Type ?? member.DeclaringType!).Name).Distinct().Order());
+        string assets = File.ReadAllText(Path.Combine(Repository.Root, "src/RaftActors.Sqlite/obj/project.assets.json"));
+        Assert.Contains("\"Microsoft.Data.Sqlite.Core/10.0.0\"", assets, StringComparison.Ordinal);
+        Assert.DoesNotMatch("EntityFrameworkCore[.\\w]*/", assets);
     }
-
-    [Theory]
-    [InlineData(9)]
-    [InlineData(11)]
-    public void State_machine_must_refuse_another_major_version(int major)
-    {
-        NotSupportedException refusal = Assert.Throws<NotSupportedException>(() => EfVersion.Check(new(major, 0), typeof(PartsSpec)));
-
-        Assert.Contains($"only with EF Core 10, but the application has EF Core {major}.", refusal.Message, StringComparison.Ordinal);
-    }
-
-    // On a later EF Core, the state machine's types need not load.
-    private static IEnumerable<Type> LoadableTypes()
-    {
-        try
-        {
-            return typeof(RaftDatabase).Assembly.GetTypes();
-        }
-        catch (ReflectionTypeLoadException e)
-        {
-            Assert.All(e.LoaderExceptions, failure => Assert.Contains(typeof(EfVersion).Namespace!, failure!.Message));
-            return e.Types.OfType<Type>();
-        }
-    }
-
-    private static bool IsOfStateMachine(Type type) => type.DeclaringType is { } outer
-        ? IsOfStateMachine(outer)
-        : type == typeof(DbContextStateMachine<>) || IsWithin(type, typeof(EfVersion).Namespace!);
 
     private static bool IsInternalApi(MemberInfo member) => member.IsDefined(typeof(EntityFrameworkInternalAttribute), inherit: false)
         || (member is Type type && IsWithin(type, typeof(DbContext).Namespace!) && type.Namespace!.Split('.').Contains("Internal"));

@@ -1,4 +1,4 @@
-namespace RaftActors.EntityFrameworkCore.Services;
+namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>Queries for the application's part of the schema, which leave out the tables of SQLite and of the runtime.</summary>
 internal static class SchemaQueries

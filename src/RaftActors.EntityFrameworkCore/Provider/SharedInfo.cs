@@ -1,8 +1,6 @@
-namespace RaftActors.EntityFrameworkCore.Services;
+namespace RaftActors.EntityFrameworkCore.Provider;
 
-/// <summary>
-/// All streams of a process share one set of services for each of our extensions, and so their models and compiled queries.
-/// </summary>
+/// <summary>All databases of a process share one set of EF Core's services, and so their models and compiled queries.</summary>
 internal sealed class SharedInfo(IDbContextOptionsExtension extension) : DbContextOptionsExtensionInfo(extension)
 {
     public override bool IsDatabaseProvider => false;

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
-namespace RaftActors.EntityFrameworkCore.Services;
+namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>Wraps a service of EF Core whose own class is internal.</summary>
 internal static class Decorators

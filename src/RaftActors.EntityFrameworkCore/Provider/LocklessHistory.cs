@@ -1,12 +1,10 @@
 using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Storage;
 
-namespace RaftActors.EntityFrameworkCore.Services;
+namespace RaftActors.EntityFrameworkCore.Provider;
 
-/// <summary>
-/// The usual table of applied migrations, without a lock table: migrations run alone, in a raise or under the write lock.
-/// </summary>
-internal class LocklessHistory(HistoryRepositoryDependencies dependencies) : HistoryRepository(dependencies)
+/// <summary>The usual table of applied migrations, without a lock table: migrations run alone, under the write lock.</summary>
+internal sealed class LocklessHistory(HistoryRepositoryDependencies dependencies) : HistoryRepository(dependencies)
 {
     public override LockReleaseBehavior LockReleaseBehavior => LockReleaseBehavior.Explicit;
 
