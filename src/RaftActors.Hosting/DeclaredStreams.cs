@@ -129,16 +129,8 @@ internal sealed class DeclaredStreams : Setup
 
         async Task<RaftStream> StartAsync()
         {
-            try
-            {
-                CheckNode?.Invoke(system);
-                return await start(system).ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                StartExit.OnThrown(services, e);
-                throw;
-            }
+            CheckNode?.Invoke(system);
+            return await start(system).ConfigureAwait(false);
         }
     }
 

@@ -27,10 +27,9 @@ internal sealed class FilteringLoggerMailbox(Settings settings, Config config)
         // No other code of ours sees the system before its first lines are written, and before remoting starts.
         (Settings.StdoutLogger as HostLogger)?.Attach(system);
         if (!Interlocked.Exchange(ref _hasSeenSystem, true) && Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } setup
-            && setup.Value.DependencyResolver is ServiceProviderDependencyResolver container)
+            && setup.Value.DependencyResolver is ServiceProviderDependencyResolver)
         {
             RemotingStart.Watch((ExtendedActorSystem)system);
-            StartExit.OnMistake(container.ServiceProvider);
         }
 
         return new LogQueue(Settings);

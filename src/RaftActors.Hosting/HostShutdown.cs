@@ -46,7 +46,7 @@ internal sealed class HostShutdown : IExtension
         IHostApplicationLifetime? lifetime = _services.GetService<IHostApplicationLifetime>();
         Stopping = lifetime?.ApplicationStopping ?? CancellationToken.None;
         Started = lifetime?.ApplicationStarted ?? CancellationToken.None;
-        Start = new InterruptedStart(system, Stopping, Started);
+        Start = new InterruptedStart(system, Stopping);
         _options = _services.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions();
         Stopping.Register(() => _ = StopAsync(_options.ShutdownTimeout));
     }

@@ -8,7 +8,6 @@ using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
-using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Node.Jobs;
 
@@ -28,7 +27,6 @@ public static class RaftHostingExtensions
     public static AkkaConfigurationBuilder WithRaft(this AkkaConfigurationBuilder builder, Action<RaftNodeOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(configure);
-        HostedStreams.OnFailure = StartExit.OnThrown;
         RaftNodeOptions options = new();
         configure(options);
         return NodeSetup.Add(builder, options);

@@ -47,7 +47,7 @@ internal sealed class AkkaAdditions
             && last != additions._wrapped)
         {
             services[services.IndexOf(last)] = additions._wrapped = ServiceDescriptor.Singleton(
-                provider => StartExit.Guard(provider, () => additions.Apply((AkkaConfigurationBuilder)build(provider), provider)));
+                provider => additions.Apply((AkkaConfigurationBuilder)build(provider), provider));
         }
     }
 

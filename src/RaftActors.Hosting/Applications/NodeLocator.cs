@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using RaftActors.Hosting.Starting;
 using RaftActors.Internal.Members;
 
 namespace RaftActors.Hosting.Applications;
@@ -49,8 +48,7 @@ internal static class NodeLocator
     }
 
     private static ActorSystem? RunningSystemOf(IServiceProvider services) =>
-        StartExit.Guard(services, () => BuilderOf(services)) is { } builder
-        && DeclaredStreams.In(builder)?.Application?.Node is { IsRunning: true } node
+        BuilderOf(services) is { } builder && DeclaredStreams.In(builder)?.Application?.Node is { IsRunning: true } node
             ? node.System
             : null;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using RaftActors.Hosting.Logs;
-using RaftActors.Hosting.Starting;
 
 namespace RaftActors.Hosting.Health;
 
@@ -13,13 +12,12 @@ internal sealed class InterruptedStart
     private readonly CancellationToken _stopping;
     private readonly TaskCompletionSource<Exception> _cause = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public InterruptedStart(ActorSystem system, CancellationToken stopping, CancellationToken started)
+    public InterruptedStart(ActorSystem system, CancellationToken stopping)
     {
         _system = system;
         _stopping = stopping;
         stopping.Register(() => _cause.TrySetResult(new OperationCanceledException(stopping)));
         _ = system.WhenTerminated.ContinueWith(_ => _cause.TrySetResult(new OperationCanceledException()), TaskScheduler.Default);
-        StartExit.OnInterruption(stopping, started);
     }
 
     /// <summary>Starts a stream, and stops waiting for it when the host is told to stop.</summary>

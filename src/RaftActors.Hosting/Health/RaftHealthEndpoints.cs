@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.AspNetCore.Routing;
-using RaftActors.Hosting.Starting;
 
 namespace RaftActors.Hosting;
 
@@ -19,9 +18,7 @@ public static class RaftHealthEndpoints
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         RouteGroupBuilder group = endpoints.MapGroup(pattern);
-
-        // The first mapping asks Akka's builder for its checks, which runs WithRaft.
-        StartExit.Guard(endpoints.ServiceProvider, () => group.MapHealthChecks("/"));
+        group.MapHealthChecks("/");
         group.MapHealthChecks("/live", new HealthCheckOptions { Predicate = check => check.Tags.Contains("live") });
         group.MapHealthChecks("/ready", new HealthCheckOptions { Predicate = check => check.Tags.Contains("ready") });
         return group;

@@ -28,11 +28,6 @@ internal sealed class AkkaStart(AkkaHostedService akka, IServiceProvider service
         {
             services[services.IndexOf(original)] = ServiceDescriptor.Singleton<IHostedService, AkkaStart>();
             services.AddSingleton<AkkaHostedService>();
-            if (services.LastOrDefault(s => s.ServiceType == typeof(AkkaConfigurationBuilder)) is { ImplementationFactory: { } build } last)
-            {
-                services[services.IndexOf(last)] =
-                    new(last.ServiceType, provider => StartExit.Guard(provider, () => build(provider)), last.Lifetime);
-            }
         }
 
         static bool IsAkka(ServiceDescriptor s) =>

@@ -8,12 +8,6 @@ namespace RaftActors.Internal.Members;
 /// <param name="start">Starts the stream of that name, unless that has happened. Null if none is declared.</param>
 internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Started?> start) : Setup
 {
-    /// <summary>
-    /// Gets the exception of a node that could not be created, before it is thrown. Set by <c>WithRaft</c>, and static because a wrong
-    /// option leaves no actor system that could lead to it.
-    /// </summary>
-    public static Action<IServiceProvider, Exception>? OnFailure { get; set; }
-
     /// <summary>Implements <see cref="FindSystem"/>. It is null until RaftActors.Hosting has been loaded.</summary>
     public static Func<IServiceProvider?, string, ActorSystem?>? Locator { get; set; }
 
@@ -40,16 +34,8 @@ internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Star
     /// <summary>The container's own actor system, which is created now if need be; null if it has none.</summary>
     public static ActorSystem? SystemOf(IServiceProvider services)
     {
-        try
-        {
-            _ = services.GetService(typeof(Preparation));
-            return (ActorSystem?)services.GetService(typeof(ActorSystem));
-        }
-        catch (Exception e)
-        {
-            OnFailure?.Invoke(services, e);
-            throw;
-        }
+        _ = services.GetService(typeof(Preparation));
+        return (ActorSystem?)services.GetService(typeof(ActorSystem));
     }
 
     public static Started? Start(ActorSystem system, string name) =>

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using RaftActors.Hosting.Tests.Starting;
 using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 
@@ -51,12 +52,6 @@ public sealed class AccountsStartSpec(ITestOutputHelper output) : IDisposable
         Assert.Empty((await process.WaitAsync()).MustBe(code).Errors);
     }
 
-    private async Task MustSayOnceAsync(string message, TestProgram program)
-    {
-        ProcessResult end = (await _nodes.Start(1, program).WaitAsync()).MustBe(1, message);
-
-        // The one report includes the inner exceptions, each after an arrow.
-        Assert.Single(end.Lines, line => line.Contains(message) && !line.Contains("--->"));
-        Assert.Empty(end.Errors);
-    }
+    private async Task MustSayOnceAsync(string message, TestProgram program) =>
+        FailedStartSpec.MustSayOnce(message, await _nodes.Start(1, program).WaitAsync());
 }

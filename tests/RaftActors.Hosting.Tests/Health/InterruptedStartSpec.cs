@@ -32,29 +32,17 @@ public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public Task Hosted_application_must_exit_with_0() => MustExitAsync(Application($"--Raft:Hocon={SnapshotAtOnce}"));
+    public Task Hosted_start_must_be_cancelled() => MustExitAsync(Application($"--Raft:Hocon={SnapshotAtOnce}"));
 
     [Theory]
     [InlineData(StalledApplication.BeforeAkka)]
     [InlineData(StalledApplication.InAkka)]
     [InlineData(StalledApplication.BeforeKestrel)]
-    public async Task Hosted_application_must_exit_with_0_wherever_its_start_waits(string place)
+    public async Task Hosted_start_must_be_cancelled_wherever_it_waits(string place)
     {
         TestProcess application = _nodes.Start(1, Application($"--Stall={place}"));
         await application.PrintsAsync(StalledApplication.Waiting);
         Assert.Empty((await application.TerminateAsync()).MustBe(0).Errors);
-    }
-
-    [Fact]
-    public async Task Cancellation_that_does_not_come_from_the_host_must_stay_a_crash()
-    {
-        TestProcess application = _nodes.Start(1, Application($"--Stall={StalledApplication.InAkka}", "--Cleanup=the upload timed out"));
-        await application.PrintsAsync(StalledApplication.Waiting);
-
-        ProcessResult end = await application.TerminateAsync();
-
-        Assert.NotEqual(0, end.Code);
-        Assert.Contains("the upload timed out", end.Errors, StringComparison.Ordinal);
     }
 
     private TestProgram Application(params string[] options) => TestProgram.Dotnet(

@@ -32,9 +32,9 @@ internal static class StalledApplication
         {
             await builder.Build().RunAsync();
         }
-        catch (OperationCanceledException) when (builder.Configuration["Cleanup"] is not null)
+        catch (Exception e) when (e.GetBaseException() is OperationCanceledException)
         {
-            throw new TaskCanceledException(builder.Configuration["Cleanup"]);
+            // Any other exception shows in the exit code.
         }
 
         Task StallAt(string place, IServiceProvider services) => stall == place

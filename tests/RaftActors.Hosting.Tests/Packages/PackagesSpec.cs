@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Net;
 using System.Text;
 using System.Xml.Linq;
+using RaftActors.Hosting.Tests.Starting;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
@@ -119,8 +120,8 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
 
         // Without the launch profile, as when it is deployed.
         TestProgram deployed = TestProgram.Dotnet(runtime.Replace(".runtimeconfig.json", ".dll", StringComparison.Ordinal)).In(project);
-        (await deployed.RunAsync()).MustBe(1, "Say which node this process is");
-        (await deployed.With("Raft__NodeId", "1").RunAsync()).MustBe(1, "Raft__Secret");
+        (await deployed.RunAsync()).MustBe(FailedStartSpec.Unhandled, "Say which node this process is");
+        (await deployed.With("Raft__NodeId", "1").RunAsync()).MustBe(FailedStartSpec.Unhandled, "Raft__Secret");
 
         // The project references RaftActors only through RaftActors.Hosting.
         foreach (string way in (string[])["PublishTrimmed", "PublishAot"])
@@ -152,7 +153,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
 
         string project = Path.Combine(solution, Name);
         TestProgram deployed = TestProgram.Dotnet(Path.Combine(project, "bin", "Debug", "net10.0", $"{Name}.dll")).In(project);
-        (await deployed.RunAsync()).MustBe(1, "Say which node this process is");
+        (await deployed.RunAsync()).MustBe(FailedStartSpec.Unhandled, "Say which node this process is");
 
         string Read(string file) => File.ReadAllText(Path.Combine(solution, file));
     }

@@ -9,6 +9,9 @@ namespace RaftActors.Hosting.Tests.Starting;
 /// <summary>What the README's program prints after a mistake at its start, and what a program can catch.</summary>
 public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
 {
+    /// <summary>The exit code with which .NET ends a program that does not catch an exception.</summary>
+    internal const int Unhandled = 134;
+
     private const string PortInUse = "another process listens there";
     private const string NotListed = "must be one of Nodes";
 
@@ -25,9 +28,6 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
         await MustSayOnceAsync(PortInUse, Readme());
         await MustSayOnceAsync(
             "has the lock", Readme($"--Raft:Nodes:1={_nodes.AddressOf(2)}", "--Raft:Hocon=raft-actors.journal.wal.lock-timeout = 10ms"));
-
-        // Without a log, it is left to .NET.
-        Assert.Contains(PortInUse, (await Readme("--Logging:LogLevel:Microsoft=None").RunAsync()).Errors, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -53,19 +53,6 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
     [InlineData("none")]
     [InlineData("own")]
     [InlineData("raft")]
-    public Task Wrong_option_must_be_reported_once_wherever_it_is_thrown(string health) =>
-        MustSayOnceAsync(NotListed, Mistaken("--Raft:NodeId=7", $"--Health={health}"));
-
-    [Theory]
-    [InlineData(NotListed, "--Raft:NodeId=7", "--Logging:LogLevel:Microsoft=None")]
-    [InlineData(NotListed, "--Raft:NodeId=7", "--Logging:Console:LogLevel:Default=None")]
-    [InlineData("fsync is [x]", "--Raft:Hocon=raft-actors.snapshot-store.file.fsync = x", "--Logging:Console:LogLevel:Default=None")]
-    public async Task Reason_must_be_left_to_the_runtime_without_a_console_log(string message, params string[] options) =>
-        Assert.Contains(message, (await Readme(options).RunAsync()).Errors, StringComparison.Ordinal);
-
-    [Theory]
-    [InlineData("none")]
-    [InlineData("raft")]
     public Task Program_must_catch_the_exception_of_a_wrong_option_itself(string health) => Assert.ThrowsAsync<RaftConfigurationException>(
         () => MistakenApplication.RunAsync([.. _nodes.RaftArguments(1, [1]), "--Raft:NodeId=7", $"--Health={health}"]));
 
@@ -84,20 +71,24 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
     public async Task Program_must_catch_the_exception_of_the_stream_itself() =>
         Assert.IsType<InvalidDataException>((await Assert.ThrowsAsync<StreamStartException>(RunInProcessAsync)).GetBaseException());
 
+    /// <summary>.NET prints the uncaught exception once. The host may have logged it before, but nothing else repeats it.</summary>
+    internal static void MustSayOnce(string message, ProcessResult end)
+    {
+        end.MustBe(Unhandled, message);
+        Assert.True(ReportsIn(end.Errors) == 1 && ReportsIn(end.Output) <= 1, end.Text);
+        Assert.DoesNotContain(nameof(AggregateException), end.Text, StringComparison.Ordinal);
+
+        // One report includes the inner exceptions, each after an arrow.
+        int ReportsIn(string text) => text.Split('\n').Count(line => line.Contains(message) && !line.Contains("--->"));
+    }
+
     private Task RunInProcessAsync() =>
         MistakenApplication.RunAsync([.. _nodes.RaftArguments(1, [1]), $"--urls={_nodes.UrlOf(1)}", "--Logging:LogLevel:Default=None"]);
 
-    private static async Task MustSayOnceAsync(string message, TestProgram program)
-    {
-        ProcessResult end = (await program.RunAsync()).MustBe(1, message);
+    private static async Task MustSayOnceAsync(string message, TestProgram program) => MustSayOnce(message, await program.RunAsync());
 
-        // The one report includes the inner exceptions, each after an arrow.
-        Assert.True(end.Text.Split('\n').Count(line => line.Contains(message) && !line.Contains("--->")) == 1, end.Text);
-        Assert.DoesNotContain(nameof(AggregateException), end.Text, StringComparison.Ordinal);
-    }
-
-    private TestProgram Mistaken(params string[] options) =>
-        _nodes.Application(1, "RaftActors.Hosting.Tests.dll", [nameof(MistakenApplication), .. _nodes.RaftArguments(1, [1]), .. options]);
+    private TestProgram Mistaken() =>
+        _nodes.Application(1, "RaftActors.Hosting.Tests.dll", [nameof(MistakenApplication), .. _nodes.RaftArguments(1, [1])]);
 
     private TestProgram Readme(params string[] options) => _nodes
         .Application(1, "WebCounter.dll", [.. _nodes.RaftArguments(1, [1]), .. options]).In(_nodes.Folder.Path);

@@ -24,7 +24,6 @@ internal static class MistakenApplication
             builder.Services.AddRaftStream<Add, long>("a");
         }
 
-        // This disposes the loggers before an exception leaves the program.
         await using WebApplication app = builder.Build();
         _ = health switch { "raft" => app.MapRaftHealthChecks(), "own" => app.MapHealthChecks("/health"), _ => null };
         await app.RunAsync();

@@ -12,7 +12,7 @@ public sealed class BannedApisSpec
     [InlineData("RaftActors.EntityFrameworkCore")]
     [InlineData("RaftActors.EntityFrameworkCore.Hosting")]
     [InlineData("RaftActors.Features")]
-    [InlineData("RaftActors.Hosting", "EphemeralPort", "TestNode", "StartExit")]
+    [InlineData("RaftActors.Hosting", "EphemeralPort", "TestNode")]
     [InlineData("RaftActors.Journal")]
     [InlineData("RaftActors.Node", "PeerPort", "Cultures", "SecretCommand", "SimulatedSeeds")]
     [InlineData("RaftActors.Persistence")]
