@@ -1,7 +1,5 @@
-using System.ComponentModel;
 using System.Reflection;
 using System.Reflection.Emit;
-using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
@@ -23,7 +21,7 @@ public sealed class ResultLabelSpec
     [InlineData("Paid", "Open", StreamHealth.Diverged)]
     [InlineData("paid", "Paid", StreamHealth.Diverged)]
     [InlineData("\u5b8c\u4e86", "\u6210\u529f", StreamHealth.Healthy)]
-    public void Other_enum_or_code_must_be_noticed_and_other_wording_must_not(object before, object after, StreamHealth health)
+    public void Other_enum_or_code_must_be_noticed_and_another_sentence_must_not(object before, object after, StreamHealth health)
     {
         Assert.Equal(health, HealthAfter(before, after));
         Assert.Equal(health, HealthAfter(Wrap(before), Wrap(after)));
@@ -42,63 +40,17 @@ public sealed class ResultLabelSpec
         Assert.Equal(health, HealthAfter(new Answer(1, Tier.Low, null), new NextAnswer(count, NextTier.Low, null)));
 
     [Theory]
-    [InlineData("Accepted", "Angenommen", Tier.Low, StreamHealth.Healthy)]
-    [InlineData("ok", "done", Tier.Low, StreamHealth.Healthy)]
-    [InlineData("Accepted", "Angenommen", Tier.High, StreamHealth.Diverged)]
-    public void Reworded_literal_must_raise_no_alarm_and_hide_no_changed_enum(string before, string after, Tier tier, StreamHealth health)
+    [InlineData("INV-0042", "INV-00042", Tier.Low, StreamHealth.Diverged)]
+    [InlineData("INV-ABC", "INV-ABD", Tier.Low, StreamHealth.Diverged)]
+    [InlineData("Paid", "Settled", Tier.Low, StreamHealth.Diverged)]
+    [InlineData("It is paid", "It is settled", Tier.Low, StreamHealth.Healthy)]
+    [InlineData("It is paid", "It is settled", Tier.High, StreamHealth.Diverged)]
+    public void Word_or_enum_must_count_although_the_literals_have_changed(string before, string after, Tier tier, StreamHealth health)
     {
-        (Type old, Type next) = (Compile(before), Compile(after));
+        Type old = Compile(before);
+        Type next = Compile(after);
 
         Assert.Equal(health, HealthOf(() => Activator.CreateInstance(old, Tier.Low)!, () => Activator.CreateInstance(next, tier)!));
-    }
-
-    [Fact]
-    public void Other_ID_must_be_noticed_although_the_literals_have_changed()
-    {
-        (Type old, Type next) = (Compile("INV-0042"), Compile("INV-00042"));
-
-        Assert.Equal(
-            StreamHealth.Diverged,
-            HealthOf(() => Activator.CreateInstance(old, Tier.Low)!, () => Activator.CreateInstance(next, Tier.Low)!));
-    }
-
-    [Fact]
-    public void Renamed_member_of_an_enum_must_change_the_wording()
-    {
-        Assert.Equal(WordingOfEnum("Paid"), WordingOfEnum("Paid"));
-        Assert.NotEqual(WordingOfEnum("Paid"), WordingOfEnum("Settled"));
-        Assert.NotEqual(WordingOfEnum("Paid", "paid"), WordingOfEnum("Paid", "settled"));
-
-        static ulong WordingOfEnum(string member, string description = "") => WordingOf(module =>
-        {
-            EnumBuilder status = module.DefineEnum("Status", TypeAttributes.Public, typeof(int));
-            status.DefineLiteral(member, 0)
-                .SetCustomAttribute(new(typeof(DescriptionAttribute).GetConstructor([typeof(string)])!, [description]));
-            status.CreateType();
-        });
-    }
-
-    // Loading all types of a program once stopped the lock stream for so long that leases expired. These types cannot be loaded.
-    [Fact]
-    public void Wording_must_be_read_without_loading_types()
-    {
-        TypeBuilder absent = new PersistedAssemblyBuilder(new AssemblyName("NotDeployed"), typeof(object).Assembly)
-            .DefineDynamicModule("NotDeployed").DefineType("Absent", TypeAttributes.Public);
-        absent.DefineDefaultConstructor(MethodAttributes.Public);
-        absent.CreateType();
-
-        Assert.NotEqual(WordingOfClass("Paid"), WordingOfClass("Settled"));
-
-        ulong WordingOfClass(string name) => WordingOf(module => module.DefineType(name, TypeAttributes.Public, absent).CreateType());
-    }
-
-    private static ulong WordingOf(Action<ModuleBuilder> define)
-    {
-        PersistedAssemblyBuilder assembly = new(new AssemblyName("Statuses"), typeof(object).Assembly);
-        define(assembly.DefineDynamicModule("Statuses"));
-        using MemoryStream image = new();
-        assembly.Save(image);
-        return Wording.Of([Assembly.Load(image.ToArray())]);
     }
 
     /// <summary>A <see cref="WordClerk"/> in an assembly of its own, which has the word as a literal.</summary>

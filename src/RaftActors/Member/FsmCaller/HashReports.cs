@@ -26,7 +26,6 @@ internal static class HashReports
     private static readonly TimeSpan Costly = TimeSpan.FromMilliseconds(500);
     private static readonly ConcurrentDictionary<Type, ulong> Codes = new();
     private static readonly ConcurrentDictionary<Type, ulong> Sources = new();
-    private static readonly ConcurrentDictionary<Type, ulong> Wordings = new();
 
     /// <summary>Captures what belongs to the applied index. The returned function adds the hash and its cost, on any thread.</summary>
     public static Func<ulong, TimeSpan, HashReport> Begin(IStateMachine machine, AppliedState state, LogIndex index, DigestLayout layout)
@@ -44,10 +43,7 @@ internal static class HashReports
 
         // An entry that was applied here may be skipped later, and is then rightly left out of the replay.
         ulong skips = Hash($"{string.Join(' ', state.Rules.Value.Skipped.Select(entry => entry.Value).Order())}");
-        ulong wording = typed is { Store: null } ? Wordings.GetOrAdd(type, WordingOf) : 0;
-        Witness[] outcomes = typed?.Outcomes is { } sums
-            ? [sums.WordedResults(wording), sums.LabeledResults, sums.Results, sums.Rejections]
-            : [];
+        Witness[] outcomes = typed?.Outcomes is { } sums ? [sums.LabeledResults, sums.Results, sums.Rejections] : [];
         ulong code = CodeOf(machine, state);
         bool isOfOutcomes = typed is { CanDigest: false };
         ulong source = isOfOutcomes ? SourceOf(machine, state) : 0;
@@ -59,8 +55,8 @@ internal static class HashReports
             ulong laidOut = schema is null ? 0 : layout.Under(schema);
             Witness[] ofState = [new(basis + skips + code, hash), new(basis + skips + laidOut, hash)];
 
-            // A hash of outcomes adds only the tables to the numbers, so the words and the labels come first.
-            Witness[] first = isOfOutcomes ? [.. outcomes[..2].Select(sum => new Witness(basis + skips + sum.Basis, hash + sum.Hash))] : [];
+            // A hash of outcomes adds only the tables to the numbers, so the labels come first.
+            Witness[] first = isOfOutcomes ? [new(basis + skips + outcomes[0].Basis, hash + outcomes[0].Hash)] : [];
             return new HashReport(index, hash, shared, cost)
             {
                 Class = name,
@@ -103,9 +99,6 @@ internal static class HashReports
         string versions = string.Join(' ', libraries.Distinct().Order(StringComparer.Ordinal));
         return Hash($"{machine} {Environment.Version.Major} {versions} {HashFunction.OfHandlers(machine) ?? BinariesOf(machine)}");
     }
-
-    private static ulong WordingOf(Type machine) =>
-        Inspection.Inspection.Attempt<ulong?>(() => Wording.Of(ProgramOf(machine))) ?? BinariesOf(machine);
 
     private static ulong Hash(FormattableString text) => SplitMix64.Mix(Fnv.Hash(FormattableString.Invariant(text)) + Format);
 }

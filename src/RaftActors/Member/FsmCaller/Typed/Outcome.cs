@@ -14,17 +14,15 @@ namespace RaftActors.Internal.Members.FsmCaller.Typed;
 /// the application's code. The parts are kept apart, so that a deployment which makes one incomparable leaves the others checked.
 /// </summary>
 /// <param name="Numbers">Numbers and flags, with their types as the basis; zero if there are none.</param>
-/// <param name="Labels">Enums, with their definitions as the basis; words with a digit, such as "INV-0042"; whether a string is null.</param>
-/// <param name="Words">The other words, such as "Paid". They count only while the program's texts are unchanged.</param>
-internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong Words = 0)
+/// <param name="Labels">Enums, with their definitions as the basis; words, such as "Paid" or "INV-0042"; whether a string is null.</param>
+internal readonly record struct Outcome(Witness Numbers, Witness Labels)
 {
     private const int MaxWordLength = 64;
 
-    // The basis of a string. It must not be 5 or 0, under which stored checkpoints have the text in their labels.
-    private const ulong StringKind = 7;
+    // The basis of a string. It must not be 0, 5 or 7, under which stored checkpoints have other strings in their labels.
+    private const ulong StringKind = 8;
 
     private static readonly SearchValues<char> InWords = SearchValues.Create([.. Enumerable.Range('!', '~' - ' ').Select(c => (char)c)]);
-    private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789");
     private static readonly ConcurrentDictionary<Type, (FieldInfo Field, Outcome Kind)[]> Fields = new();
     private static readonly ConcurrentDictionary<Type, ulong> CommandNames = new();
     private static readonly ConcurrentDictionary<Type, ulong> Enums = new();
@@ -36,7 +34,7 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong W
     {
         Outcome outcome = OfValue(result, withFields);
         ulong name = outcome == default ? 0 : CommandNames.GetOrAdd(command, static type => Hash(type.Name));
-        return new(Named(outcome.Numbers), Named(outcome.Labels), outcome.Words);
+        return new(Named(outcome.Numbers), Named(outcome.Labels));
 
         Witness Named(Witness part) => part.Basis == 0 ? default : part with { Basis = Mix(part.Basis + name) };
     }
@@ -61,10 +59,8 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong W
 
     private static Outcome OfText(string text)
     {
-        ulong word = text.Length is > 0 and <= MaxWordLength && !text.AsSpan().ContainsAnyExcept(InWords) ? Hash(text) : 0;
-        return word != 0 && text.AsSpan().ContainsAny(Digits)
-            ? new(default, new(StringKind, word))
-            : new(default, new(StringKind, 1), word);
+        bool isWord = text.Length is > 0 and <= MaxWordLength && !text.AsSpan().ContainsAnyExcept(InWords);
+        return new(default, new(StringKind, isWord ? Hash(text) : 1));
     }
 
     private static Outcome Number(ulong kind, ulong value) => new(new(kind, value), default);
@@ -86,15 +82,16 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong W
 
     private static Outcome OfFields(object result)
     {
-        (Witness numbers, Witness labels, ulong words) = (default, default, 0);
+        Witness numbers = default;
+        Witness labels = default;
         foreach ((FieldInfo field, Outcome kind) in Fields.GetOrAdd(result.GetType(), FindFields))
         {
             Outcome value = OfValue(field.GetValue(result), withFields: false);
-            (numbers, labels) = (Add(numbers, kind.Numbers.Basis, value.Numbers), Add(labels, kind.Labels.Basis, value.Labels));
-            words += value.Words == 0 ? 0 : Mix(kind.Labels.Basis + value.Words);
+            numbers = Add(numbers, kind.Numbers.Basis, value.Numbers);
+            labels = Add(labels, kind.Labels.Basis, value.Labels);
         }
 
-        return new(numbers, labels, words);
+        return new(numbers, labels);
 
         static Witness Add(Witness sum, ulong name, Witness value) =>
             name == 0 ? sum : new(sum.Basis + name, sum.Hash + Mix(name + value.Hash));

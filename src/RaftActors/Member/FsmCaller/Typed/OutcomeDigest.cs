@@ -13,7 +13,6 @@ internal sealed class OutcomeDigest
 {
     private Sum _numbers = new();
     private Sum _labels = new();
-    private ulong _words;
     private ulong _entries;
     private ulong _rejections;
 
@@ -27,9 +26,6 @@ internal sealed class OutcomeDigest
     public Witness LabeledResults => new(
         Results.Basis + _labels.Kinds + Mix(Fnv.Hash($"{CultureInfo.CurrentCulture} {CultureInfo.CurrentUICulture}")),
         Results.Hash + Mix(_labels.Values));
-
-    /// <summary>Adds the words. Comparable if the program's wording, which this number identifies, is also the same.</summary>
-    public Witness WordedResults(ulong wording) => new(LabeledResults.Basis + Mix(wording), LabeledResults.Hash + _words);
 
     /// <param name="entry">The command's index.</param>
     /// <param name="result">Null if it was rejected, or did not reach its handler.</param>
@@ -45,12 +41,17 @@ internal sealed class OutcomeDigest
         {
             _numbers.Add(index, outcome.Numbers);
             _labels.Add(index, outcome.Labels);
-            _words += Mix(index + outcome.Words);
         }
     }
 
     /// <summary>A snapshot is taken, and a replay will begin here.</summary>
-    public void Reset() => (_entries, _rejections, _words, _numbers, _labels) = (0, 0, 0, new(), new());
+    public void Reset()
+    {
+        _entries = 0;
+        _rejections = 0;
+        _numbers = new();
+        _labels = new();
+    }
 
     private sealed class Sum
     {

@@ -29,7 +29,7 @@ internal sealed class OutcomeTrail
     public void Add(LogIndex entry, Outcome? result, bool withLabels)
     {
         ulong index = Mix((ulong)entry.Value);
-        ulong value = result is { } one ? Mix(index + one.Numbers.Hash + (withLabels ? Mix(one.Labels.Hash + one.Words) : 0)) : index;
+        ulong value = result is { } one ? Mix(index + one.Numbers.Hash + (withLabels ? Mix(one.Labels.Hash) : 0)) : index;
         (_sum, Last, Count) = (new(_sum.Basis + index, _sum.Hash + value), entry, Count + 1);
     }
 

@@ -47,6 +47,13 @@ public sealed class OutcomeSpec
     }
 
     [Fact]
+    public void Strings_that_release_0_7_0_has_stored_must_not_be_comparable()
+    {
+        Assert.NotEqual(0x75E3CBC3838989C4UL, SumOf("paid").Labeled.Basis);
+        Assert.NotEqual(0x902AA6624E6EE647UL, SumOf(new Bill(1, "paid")).Labeled.Basis);
+    }
+
+    [Fact]
     public void Numbers_and_enums_that_release_0_5_0_has_stored_must_stay_comparable()
     {
         Assert.Equal(new Witness(0x14FA76A09C886F80, 0x8BF60220AA770BEA), SumOf(new Bill(1, "Paid")).Numbers);
