@@ -56,7 +56,7 @@ public sealed class KeyFormatSpec(OpenSslFiles files) : IClassFixture<OpenSslFil
     [InlineData("does not belong to the certificate", Ec + "cp rsa.key k")]
     [InlineData("does not belong to the certificate", Ec + "cp root.key k")]
     [InlineData("there is no private key", Ec)]
-    [InlineData("there is no private key", Ec + "head -n 2 ec.key > k")]
+    [InlineData("the private key is damaged", Ec + "head -n 2 ec.key > k")]
     [InlineData("the private key is damaged", Ec + "echo nonsense > k")]
     [InlineData("holds no certificate", "cp ec.key c; cp chain.crt k")]
     [InlineData("holds no certificate", "touch c")]

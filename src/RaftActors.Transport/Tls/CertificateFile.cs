@@ -33,9 +33,9 @@ internal static class CertificateFile
         }
 
         // Intermediates may also stand in the key's file.
-        string keyText = key is null ? "" : Pem(key) ?? DerAsPem(key, password);
-        all.ImportFromPem(keyText);
-        return Context(ForTls(WithKey(all, $"{text}\n{keyText}", password)), all);
+        string[] keys = key is null ? [] : KeysIn(key, password);
+        Array.ForEach(keys, pem => all.ImportFromPem(pem));
+        return Context(ForTls(WithKey(all, [.. keys, text ?? ""], password)), all);
     }
 
     /// <summary>Takes over a certificate whose private key exists in memory only, and returns one that TLS can use.</summary>
@@ -108,29 +108,15 @@ internal static class CertificateFile
         return text.Contains(PemMark, StringComparison.Ordinal) ? text.Replace(PemMark, $"\n{PemMark}", StringComparison.Ordinal) : null;
     }
 
-    // A DER file does not say which kind of key it holds.
-    private static string DerAsPem(byte[] key, string password) => string.Join(
-        '\n', KeyLabels.Where(label => label != EncryptedKey || password.Length > 0).Select(label => PemEncoding.WriteString(label, key)));
+    // A DER file does not say which kind of key it holds, so it is offered as each.
+    private static string[] KeysIn(byte[] file, string password) => Pem(file) is { } text
+        ? [text]
+        : [.. KeyLabels.Where(label => label != EncryptedKey || password.Length > 0).Select(label => PemEncoding.WriteString(label, file))];
 
-    private static List<string> KeysIn(string text)
+    private static bool IsEncrypted(string key) => key.Contains($"{PemMark} {EncryptedKey}", StringComparison.Ordinal);
+
+    private static X509Certificate2 WithKey(X509Certificate2Collection certificates, string[] keys, string password)
     {
-        List<string> keys = [];
-        for (ReadOnlySpan<char> rest = text; PemEncoding.TryFind(rest, out PemFields block); rest = rest[block.Location.End..])
-        {
-            if (KeyLabels.Contains(rest[block.Label].ToString(), StringComparer.Ordinal))
-            {
-                keys.Add(rest[block.Location].ToString());
-            }
-        }
-
-        return keys;
-    }
-
-    private static bool IsEncrypted(string key) => key.StartsWith($"{PemMark} {EncryptedKey}", StringComparison.Ordinal);
-
-    private static X509Certificate2 WithKey(X509Certificate2Collection certificates, string text, string password)
-    {
-        List<string> keys = KeysIn(text);
         foreach ((string certificate, string key) in certificates.SelectMany(c => keys, (c, key) => (c.ExportCertificatePem(), key)))
         {
             try
@@ -141,62 +127,38 @@ internal static class CertificateFile
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException)
             {
-                // Another certificate may be the key's. If none is, the causes are told apart below.
+                // Another certificate may be the key's.
             }
         }
 
-        throw new CryptographicException(WhyNoKey(certificates, text, keys, password));
+        throw new CryptographicException(WhyNoKey(certificates, string.Concat(keys), password));
     }
 
-    private static string WhyNoKey(X509Certificate2Collection certificates, string text, List<string> keys, string password)
+    // .NET has one message for all of these causes.
+    private static string WhyNoKey(X509Certificate2Collection certificates, string keys, string password)
     {
-        if (keys.Count == 0)
+        if (!keys.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
-            return text.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal)
-                ? "the key is encrypted in OpenSSL's traditional format. Convert it: openssl pkcs8 -topk8 -in old.key -out new.key"
-                : "there is no private key. Add it to the certificate's file, or name its own file.";
+            return "there is no private key. Add it to the certificate's file, or name its own file.";
         }
 
-        if (keys.Exists(key => CanRead(key, password)))
+        if (keys.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
         {
-            return "the private key does not belong to the certificate.";
+            return "the key is encrypted in OpenSSL's traditional format. Convert it: openssl pkcs8 -topk8 -in old.key -out new.key";
         }
 
-        if (certificates.FirstOrDefault(c => c.GetKeyAlgorithm() is not (RsaOid or EcOid)) is { PublicKey.Oid: var algorithm })
+        if (certificates[0].PublicKey.Oid is { Value: not (RsaOid or EcOid) } algorithm)
         {
             return $"the key is of type {algorithm.FriendlyName ?? algorithm.Value}, and {Supported}.";
         }
 
-        return !keys.Exists(IsEncrypted) ? $"the private key is damaged or of another type: {Supported}."
-            : password.Length == 0 ? "the private key is encrypted, and no password is set."
-            : "the password does not decrypt the private key, or that is encrypted with scrypt, which is not supported.";
-    }
-
-    private static bool CanRead(string key, string password)
-    {
-        using RSA rsa = RSA.Create();
-        using ECDsa ecdsa = ECDsa.Create();
-        return Imports(rsa) || Imports(ecdsa);
-
-        bool Imports(AsymmetricAlgorithm algorithm)
+        if (!IsEncrypted(keys))
         {
-            try
-            {
-                if (IsEncrypted(key))
-                {
-                    algorithm.ImportFromEncryptedPem(key, password);
-                }
-                else
-                {
-                    algorithm.ImportFromPem(key);
-                }
-
-                return true;
-            }
-            catch (Exception e) when (e is CryptographicException or ArgumentException)
-            {
-                return false;
-            }
+            return "the private key is damaged, or does not belong to the certificate.";
         }
+
+        return password.Length == 0
+            ? "the private key is encrypted, and no password is set."
+            : "the password does not decrypt the private key, or that belongs to another certificate, or uses the unsupported scrypt.";
     }
 }
