@@ -18,7 +18,6 @@ public sealed partial class SavedFilesSpec : IDisposable
         ["UTF-8 with a mark"] = text => [.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes(text)],
         ["UTF-16"] = text => [.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes(text)],
         ["UTF-16, big end first"] = text => [.. Encoding.BigEndianUnicode.Preamble, .. Encoding.BigEndianUnicode.GetBytes(text)],
-        ["UTF-16 without a mark"] = Encoding.Unicode.GetBytes,
         ["lines of Windows"] = text => Encoding.UTF8.GetBytes(text.ReplaceLineEndings("\r\n")),
         ["lines of old Macs"] = text => Encoding.UTF8.GetBytes(text.ReplaceLineEndings("\r")),
         ["empty lines"] = text => Encoding.UTF8.GetBytes("\n\n" + text.Replace("\n", "\n \n", StringComparison.Ordinal)),

@@ -17,8 +17,7 @@ public sealed class TextFileSpec : IDisposable
     public static TheoryData<string, string> Encodings => new()
     {
         { "utf-8", "" }, { "utf-8", "\uFEFF" },
-        { "utf-16", "" }, { "utf-16", "\uFEFF" },
-        { "utf-16BE", "" }, { "utf-16BE", "\uFEFF" },
+        { "utf-16", "\uFEFF" }, { "utf-16BE", "\uFEFF" },
         { "utf-32", "\uFEFF" }, { "utf-32BE", "\uFEFF" },
     };
 
@@ -47,10 +46,27 @@ public sealed class TextFileSpec : IDisposable
     }
 
     [Theory]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    public async Task Wide_text_without_a_mark_must_be_refused_with_the_cause(string encoding)
+    {
+        string file = Save("text.json", encoding, "// 1");
+
+        Exception[] errors =
+        [
+            await Assert.ThrowsAsync<HoconFileException>(() => NodeSettings.LoadAsync(file, default)),
+            await Assert.ThrowsAsync<HoconFileException>(() => AppSettingsFile.TryReadAsync(file, default)),
+            await Assert.ThrowsAsync<InvalidDataException>(() => SqlInput.ReadAsync(file, default)),
+        ];
+
+        Assert.All(errors, error => Assert.Contains("UTF-16 with a byte order mark", error.Message, StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("610A27E927")]
     [InlineData("610A00")]
     [InlineData("FFFE0A010A0000DC6100")]
-    [InlineData("0061000A00")]
+    [InlineData("FEFF0061000A00")]
     public async Task SQL_that_is_not_text_must_be_refused_with_its_line(string bytes)
     {
         await File.WriteAllBytesAsync(_folder.File("bad.sql"), Convert.FromHexString(bytes));

@@ -23,10 +23,10 @@ internal static class SqlInput
         }
         catch (DecoderFallbackException e)
         {
-            throw NoTextAfter(TextFile.Decode(bytes.AsSpan(0, Math.Clamp(e.Index, 0, bytes.Length))));
+            throw NoTextAfter(TextFile.Decode(bytes[..Math.Clamp(e.Index, 0, bytes.Length)]));
         }
 
         InvalidDataException NoTextAfter(string valid) =>
-            new($"{name}, line {valid.AsSpan().Count('\n') + 1}: this is not text in UTF-8 or UTF-16.");
+            new($"{name}, line {valid.AsSpan().Count('\n') + 1}: this is not text in UTF-8, or in UTF-16 with a byte order mark.");
     }
 }

@@ -56,16 +56,16 @@ internal static class PayloadFile
     {
         List<string> undone = [];
         (Encoding encoding, int mark) = TextFile.EncodingOf(bytes);
-        (bool isOldText, bool isNewMark) = (IsPlainText(old), !old.AsSpan().StartsWith(bytes.AsSpan(0, mark)));
+        bool isOldText = IsPlainText(old);
+        bool isNewMark = !old.AsSpan().StartsWith(bytes.AsSpan(0, mark));
         if (isNewMark && encoding is not UTF32Encoding && TryConvert(bytes, encoding, mark) is { } converted)
         {
             bytes = converted;
             undone.Add("in UTF-8 without a byte order mark");
         }
-        else if (encoding is not UTF8Encoding && (isOldText || isNewMark) && TryConvert(bytes, encoding, mark) is not null)
+        else if ((isOldText || isNewMark) && !IsPlainText(bytes))
         {
-            // Binary numbers can look like UTF-16 or UTF-32, so only UTF-16 with a byte order mark is converted.
-            notes.Add($"Warning: the file looks like {encoding.WebName}, but is stored as it is. If it is text, save it as UTF-8.");
+            notes.Add("Warning: the file is not plain text in UTF-8, and is stored as it is. If it is text, save it as UTF-8.");
         }
 
         if (isOldText && IsPlainText(bytes))
@@ -96,11 +96,7 @@ internal static class PayloadFile
     {
         try
         {
-            for (Utf8JsonReader json = new(bytes, new JsonReaderOptions { MaxDepth = 1000 }); json.Read();)
-            {
-                json.Skip();
-            }
-
+            JsonDocument.Parse(bytes, new JsonDocumentOptions { MaxDepth = 1000 }).Dispose();
             return System.Text.Unicode.Utf8.IsValid(bytes) ? null : 1;
         }
         catch (JsonException e)

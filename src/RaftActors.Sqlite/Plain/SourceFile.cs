@@ -43,11 +43,11 @@ internal sealed class SourceFile
             : throw _problems.Last("It is not a regular file. Save the data in a file first");
         if (!start.StartsWith("SQLite format 3\0"u8))
         {
-            (Encoding encoding, int mark) = TextFile.EncodingOf(start);
-            if (mark == 0 && TextFile.Decode(start).AsSpan().ContainsAnyInRange('\0', '\b'))
+            (Encoding encoding, int mark) = TextFile.EncodingOf(start.ToArray());
+            if (mark == 0 && start.ContainsAnyInRange((byte)'\0', (byte)'\b'))
             {
-                throw _problems.Last(
-                    "It is neither a SQLite database nor SQL text. If it is encrypted or compressed, decrypt or unpack it first");
+                throw _problems.Last("It is neither a SQLite database nor SQL text in UTF-8, or in UTF-16 with a byte order mark. "
+                    + "If it is encrypted or compressed, decrypt or unpack it first");
             }
 
             file.Position = mark;

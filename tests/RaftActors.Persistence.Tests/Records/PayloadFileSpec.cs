@@ -20,8 +20,6 @@ public sealed class PayloadFileSpec
 
     [Theory]
     [InlineData("0801", "08020D0A")]
-    [InlineData("61", "FFFE0100")]
-    [InlineData("61", "FFFE00D8")]
     [InlineData("0801", "41004200")]
     [InlineData("0801", "00410042")]
     [InlineData("EFBBBF610D0A", "EFBBBF620D0A")]
@@ -34,6 +32,9 @@ public sealed class PayloadFileSpec
     }
 
     [Theory]
+    [InlineData("61", "FFFE0100")]
+    [InlineData("61", "FFFE00D8")]
+    [InlineData("61", "61E9")]
     [InlineData("7B7D", "7B007D00")]
     [InlineData("7B7D", "007B007D")]
     [InlineData("7B7D", "FFFE00007B000000")]

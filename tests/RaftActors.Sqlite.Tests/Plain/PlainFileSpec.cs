@@ -116,7 +116,7 @@ public sealed class PlainFileSpec : IDisposable
         foreach (Encoding encoding in (Encoding[])[Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode])
         {
             Assert.Equal(clean.Hash, Load(Save([.. encoding.Preamble, .. encoding.GetBytes(text.ReplaceLineEndings("\r\n"))])).File.Hash);
-            Assert.Equal(clean.Hash, Load(Save(encoding.GetBytes(text.TrimEnd('\n', ';')))).File.Hash);
+            Assert.Equal(clean.Hash, Load(Save([.. encoding.Preamble, .. encoding.GetBytes(text.TrimEnd('\n', ';'))])).File.Hash);
         }
 
         string otherCounter = text.Replace("'child',77", "'child',78", StringComparison.Ordinal);
@@ -136,6 +136,7 @@ public sealed class PlainFileSpec : IDisposable
     [InlineData("CREATE TABLE t (x COLLATE de);\nINSERT INTO t VALUES (1);\nCREATE TABLE _raft (x);", "1: no such coll|3: table _raft")]
     [InlineData("\u0081\u0001encrypted\0", "encrypted")]
     [InlineData("\0\u0001\0\0Standard Jet DB", "neither a SQLite database nor SQL text")]
+    [InlineData("B\0E\0G\0I\0N\0", "UTF-16 with a byte order mark")]
     [InlineData("x\0\u0081\u00DC\u0081\u00DC", "encrypted")]
     [InlineData("SQLite format 3\0 and nothing else", "damaged")]
     public void Bad_file_must_be_refused_with_its_name_and_line(string content, string expected)

@@ -2,39 +2,41 @@ using System.Text;
 
 namespace RaftActors.Internal.Configuration.Files;
 
-/// <summary>Reads the files that users write, such as settings and SQL, and detects the encoding that their editor has chosen.</summary>
+/// <summary>Reads the files that users write, such as settings and SQL. They are UTF-8, unless a byte order mark says otherwise.</summary>
 internal static class TextFile
 {
     /// <summary>The character that <see cref="Decode"/> puts in place of invalid bytes. A parser may accept it in a comment.</summary>
     public const char NotText = '\uFFFD';
 
-    /// <summary>Detects the encoding, and the length of the byte order mark. The encoding throws on invalid bytes.</summary>
-    /// <remarks>UTF-16 without a mark is recognized by the zero byte of its first character, which is ASCII in all our formats.</remarks>
-    public static (Encoding Encoding, int Mark) EncodingOf(ReadOnlySpan<byte> start) => start switch
+    /// <summary>The encoding that the byte order mark names, and the length of that mark. The encoding throws on invalid bytes.</summary>
+    public static (Encoding Encoding, int Mark) EncodingOf(byte[] start)
     {
-        [0xEF, 0xBB, 0xBF, ..] => (new UTF8Encoding(false, throwOnInvalidBytes: true), 3),
-        [0xFF, 0xFE, 0, 0, ..] => (new UTF32Encoding(bigEndian: false, false, throwOnInvalidCharacters: true), 4),
-        [0, 0, 0xFE, 0xFF, ..] => (new UTF32Encoding(bigEndian: true, false, throwOnInvalidCharacters: true), 4),
-        [0xFF, 0xFE, ..] => (new UnicodeEncoding(bigEndian: false, false, throwOnInvalidBytes: true), 2),
-        [0xFE, 0xFF, ..] => (new UnicodeEncoding(bigEndian: true, false, throwOnInvalidBytes: true), 2),
-        [not 0, 0, ..] => (new UnicodeEncoding(bigEndian: false, false, throwOnInvalidBytes: true), 0),
-        [0, not 0, ..] => (new UnicodeEncoding(bigEndian: true, false, throwOnInvalidBytes: true), 0),
-        _ => (new UTF8Encoding(false, throwOnInvalidBytes: true), 0),
-    };
+        using StreamReader reader = new(new MemoryStream(start));
+        _ = reader.Peek();
+        Encoding strict = Encoding.GetEncoding(
+            reader.CurrentEncoding.CodePage, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
+        return (strict, start.AsSpan().StartsWith(strict.Preamble) ? strict.Preamble.Length : 0);
+    }
 
     /// <summary>Decodes a file without its byte order mark. Line ends are kept, and invalid bytes become <see cref="NotText"/>.</summary>
-    public static string Decode(ReadOnlySpan<byte> bytes)
+    public static string Decode(byte[] bytes)
     {
-        (Encoding strict, int mark) = EncodingOf(bytes);
-        return Encoding.GetEncoding(strict.CodePage).GetString(bytes[mark..]);
+        using StreamReader reader = new(new MemoryStream(bytes));
+        return reader.ReadToEnd();
     }
 
     /// <summary>Reads and decodes a configuration file.</summary>
-    /// <exception cref="IOException">It cannot be read, or is too large.</exception>
+    /// <exception cref="IOException">It cannot be read, is too large, or is not text.</exception>
     /// <exception cref="UnauthorizedAccessException">This process may not read it.</exception>
-    public static async Task<string> ReadAsync(string path, int maxBytes, CancellationToken cancellationToken) => Decode(
-        await ReadBytesAsync(File.OpenRead(path), maxBytes, cancellationToken).ConfigureAwait(false)
-        ?? throw new IOException($"It has more than {maxBytes} bytes, the limit for a configuration file."));
+    public static async Task<string> ReadAsync(string path, int maxBytes, CancellationToken cancellationToken)
+    {
+        string text = Decode(
+            await ReadBytesAsync(File.OpenRead(path), maxBytes, cancellationToken).ConfigureAwait(false)
+            ?? throw new IOException($"It has more than {maxBytes} bytes, the limit for a configuration file."));
+        return text.Contains('\0', StringComparison.Ordinal)
+            ? throw new IOException("It has zero bytes, so it is not UTF-8. Save it as UTF-8, or as UTF-16 with a byte order mark.")
+            : text;
+    }
 
     /// <summary>Reads a file or a pipe to its end, and closes it. Returns null if it has more than <paramref name="maxBytes"/>.</summary>
     public static async Task<byte[]?> ReadBytesAsync(Stream source, int maxBytes, CancellationToken cancellationToken)
