@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
+using RaftActors.Configuration;
 using RaftActors.Internal.Configuration.Files;
 using RaftActors.Node.Commands;
 using RaftActors.Node.Queries;

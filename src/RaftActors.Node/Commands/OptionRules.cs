@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using System.Runtime.CompilerServices;
 
 namespace RaftActors.Node.Commands;
 
@@ -13,14 +12,36 @@ internal static class OptionRules
 
     private const int MaxSeconds = 86_400;
 
-    private static readonly ConditionalWeakTable<Option, Rule> Rules = [];
+    // The options and arguments that name a file or folder in any command.
+    private static readonly string[] Paths =
+        ["--config", "--data-path", "--file", "--from", "--out", "--save", "--sql", "--state", "--verify", "directory"];
 
-    /// <summary>Limits an option's value. <c>ValueCheck</c> enforces it, and puts <paramref name="allowed"/> after "must be".</summary>
-    public static void MustBe<T>(Option<T> option, string allowed, Func<T, bool> holds) =>
-        Rules.Add(option, new(allowed, value => holds((T)value!)));
+    /// <summary>Null, and the messages, if the command line is wrong.</summary>
+    public static ParseResult? Parse(Command root, string[] args, out string[] errors)
+    {
+        try
+        {
+            ParseResult parsed = root.Parse(args);
 
-    /// <summary>Null for an option that only its type limits.</summary>
-    public static Rule? RuleOf(Option option) => Rules.TryGetValue(option, out Rule? rule) ? rule : null;
+            // --help works whatever else is wrong.
+            IEnumerable<SymbolResult> given = parsed.Action is { ClearsParseErrors: true } ? [] : parsed.CommandResult.Children;
+            errors = [.. given.Select(result => ProblemOf(result, args)).OfType<string>(), .. parsed.Errors.Select(e => e.Message)];
+            return errors.Length == 0 ? parsed : null;
+        }
+        catch (InvalidOperationException e)
+        {
+            // A validator has read a value that is missing, repeated or of another type. The message is the parser's.
+            errors = [e.Message];
+            return null;
+        }
+    }
+
+    /// <summary>Limits an option's value. The message has <paramref name="allowed"/> after "must be".</summary>
+    public static void MustBe<T>(Option<T> option, string allowed, Func<T, bool> holds) => option.Validators.Add(result =>
+    {
+        string given = string.Join(" and ", result.Tokens.Select(token => $"'{token.Value}'"));
+        Require(result, result.Implicit || Holds(result, holds), $"{option.Name} must be {allowed}, not {given}.");
+    });
 
     /// <summary>Makes the command line a wrong one, with this message, unless the condition holds.</summary>
     public static void Require(OptionResult result, bool holds, string message)
@@ -76,5 +97,37 @@ internal static class OptionRules
     public static Option<string> SystemName() =>
         new("--system") { Description = "Refuse nodes whose ActorSystem has another name.", DefaultValueFactory = _ => AnySystem };
 
-    public sealed record Rule(string Allowed, Func<object?, bool> Holds);
+    private static bool Holds<T>(OptionResult result, Func<T, bool> holds)
+    {
+        try
+        {
+            return holds(result.GetValueOrDefault<T>());
+        }
+        catch (InvalidOperationException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>What the parser accepts, although a command would then work on the wrong file or value.</summary>
+    private static string? ProblemOf(SymbolResult result, string[] args)
+    {
+        string[] values = [.. result.Tokens.Select(token => token.Value)];
+        Option? option = (result as OptionResult)?.Option;
+        string? name = option?.Name ?? (result as ArgumentResult)?.Argument.Name;
+        if ((values.Contains("") && Paths.Contains(name)) || (option is not null && values.Any(IsNextOption)))
+        {
+            return $"{name} needs a value.";
+        }
+
+        // The parser takes any number for a member of an enum.
+        return option is not null && (Nullable.GetUnderlyingType(option.ValueType) ?? option.ValueType) is { IsEnum: true } type
+            && values.Except(Enum.GetNames(type), StringComparer.OrdinalIgnoreCase).FirstOrDefault() is { } other
+                ? $"{name} must be one of {string.Join(", ", Enum.GetNames(type)).ToLowerInvariant()}, not '{other}'."
+                : null;
+
+        // The parser takes any word after an option for its value. The name of an option can be written as --id=--json.
+        bool IsNextOption(string value) =>
+            ((CommandResult)result.Parent!).Command.Options.Any(next => next.Name == value) && !args.Contains($"{name}={value}");
+    }
 }

@@ -9,8 +9,7 @@ internal static class Program
 {
     public static async Task<int> Main(string[] args)
     {
-        (ParseResult parsed, string[] errors) = ValueCheck.Parse(CreateRoot, args);
-        if (errors.Length > 0)
+        if (OptionRules.Parse(CreateRoot(), args, out string[] errors) is not { } parsed)
         {
             foreach (string error in errors)
             {
