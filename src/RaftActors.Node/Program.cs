@@ -52,8 +52,7 @@ internal static class Program
                 ExitCode.Usage).ConfigureAwait(false);
         }
 
-        (ParseResult parsed, string[] errors) = ValueCheck.Parse(CreateRoot, args);
-        if (errors.Length > 0)
+        if (OptionRules.Parse(CreateRoot(), args, out string[] errors) is not { } parsed)
         {
             foreach (string error in errors)
             {
