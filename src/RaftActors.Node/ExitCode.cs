@@ -26,9 +26,6 @@ internal static class ExitCode
     /// <summary>A node that was asked did not answer.</summary>
     public const int Unreachable = 7;
 
-    /// <summary>A simulated cluster broke a promise.</summary>
-    public const int SimulationFailed = 8;
-
     /// <summary>Acknowledged writes were missing after all nodes of a benchmark had been killed.</summary>
     public const int WritesMissing = 9;
 

@@ -19,7 +19,6 @@ internal static class Program
             BootstrapCommand.Create(),
             StatusCommand.Create(),
             DashboardCommand.Create(),
-            SimulateCommand.Create(),
             JournalCommand.Create(),
             MembersCommand.Create(),
             NodesCommand.Create(),

@@ -1,5 +1,5 @@
 using RaftActors.Protocol;
-using RaftActors.TestKit.Simulation;
+using RaftActors.Protocol.Tests.Simulation;
 using Xunit.Abstractions;
 
 namespace RaftActors.Mutants.Tests;

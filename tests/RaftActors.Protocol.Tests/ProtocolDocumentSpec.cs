@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using RaftActors.TestKit.Simulation;
+using RaftActors.Protocol.Tests.Simulation;
 using Xunit;
 
 namespace RaftActors.Protocol.Tests;
@@ -43,7 +43,7 @@ public sealed partial class ProtocolDocumentSpec
     [Fact]
     public void The_table_of_invariants_must_be_complete()
     {
-        IEnumerable<string> there = AllInvariants.Create(new CommittedHistory()).Select(i => i.GetType().Name);
+        IEnumerable<string> there = AllInvariants.Create(new CoreCluster(SimulationProfile.Calm, seed: 1)).Select(i => i.GetType().Name);
         IEnumerable<string> told = Rows("## Invariants").SelectMany(r => Names(r[0]));
         Assert.Equal(there.Order(StringComparer.Ordinal), told.Order(StringComparer.Ordinal));
     }

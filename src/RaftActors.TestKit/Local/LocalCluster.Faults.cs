@@ -90,14 +90,6 @@ public sealed partial class LocalCluster
         MemberOf(member).Moves++;
     }
 
-    /// <summary>Every member that runs knows which stream it belongs to: before, it could not tell a member that has moved from a stranger.</summary>
-    internal bool MayMove(NodeId member) =>
-        MemberOf(member).IsRunning
-        && Leader is { } leader
-        && Mirror.CoreOf(leader) is { Membership: var membership }
-        && membership.Find(member) is not null
-        && _members.Values.All(m => !m.IsRunning || membership.Find(m.Id) is null || Mirror.CoreOf(m.Id) is { Identity.IsGiven: true });
-
     /// <summary>Starts a member that has crashed, with the journal that it left. A member that runs is crashed first.</summary>
     /// <param name="member">The member.</param>
     public void Restart(NodeId member) => Start(WithoutProcess(member));

@@ -5,7 +5,6 @@ using Akka.Event;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.TestKit.Local;
-using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit;
 
@@ -43,11 +42,6 @@ public sealed partial class LocalCluster : IDisposable
         _schedule = ClusterRandom.For(Seed, 1);
         _starts = ClusterRandom.For(Seed, 2);
         Mirror = new ClusterMirror(this);
-        if (options.Recorder is { } recorder)
-        {
-            Mirror.Record(recorder);
-        }
-
         Network = new LocalNetwork(this, ClusterRandom.For(Seed, 3), options.Network);
         _definition = [.. Enumerable.Range(1, options.Members).Select(i => new NodeId((uint)i)).Select(NewMember)];
         foreach (Member member in _definition)
@@ -156,7 +150,6 @@ public sealed partial class LocalCluster : IDisposable
     private void Start(LocalMember member)
     {
         Note(member.Id, "start");
-        Mirror.Recorder?.Add(TraceKind.Started, member.Id, NodeId.None, string.Empty);
         member.Role = Role.Follower;
         member.Failure = null;
         member.LastApplied = LogIndex.Zero;
@@ -221,7 +214,6 @@ public sealed partial class LocalCluster : IDisposable
         member.Role = Role.Follower;
         run.End();
         Mirror.Ended(member.Id);
-        Mirror.Recorder?.Add(TraceKind.Crashed, member.Id, NodeId.None, string.Empty);
         foreach (IClusterCall call in _calls.Where(c => c.Member == member.Id).ToList())
         {
             call.MemberCrashed();

@@ -1,6 +1,4 @@
-using System.ComponentModel;
 using Akka.Configuration;
-using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit;
 
@@ -33,10 +31,6 @@ public sealed record LocalClusterOptions
 
     /// <summary>Overrides of <c>raft-actors.stream-defaults</c>, such as timeouts; null for none.</summary>
     public Config? Settings { get; init; }
-
-    /// <summary>Records what happens as values, for <see cref="SpaceTimeDiagram"/>; null for the text in <see cref="LocalCluster.Trace"/> alone.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public SimulationTrace? Recorder { get; init; }
 
     /// <summary>How many actor turns may run without time advancing before the run counts as a livelock.</summary>
     public int MaxStepsPerInstant { get; init; } = 1_000_000;

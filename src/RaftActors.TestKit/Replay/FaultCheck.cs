@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Members.FsmCaller.Typed;
-using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit.Replay;
 
@@ -13,8 +12,6 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
 {
     private const int ShrinkingRuns = 80;
     private const int MaxStoryLines = 60;
-
-    private static readonly SimulationProfile Profile = new() { FaultEvery = TimeSpan.FromMilliseconds(200) };
 
     // The check runs on a thread of its own, which counts its steps. The caller gives that thread up if the count stands still.
     private long _progress;
@@ -72,7 +69,7 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
         for (int i = 0; i < Seeds; i++)
         {
             ulong seed = unchecked(first + (ulong)i);
-            FaultRun<TCommand, TResult> run = Run(codec, new(seed, "application", Profile) { HostileTime = FaultClient.FullTime });
+            FaultRun<TCommand, TResult> run = Run(codec, new(seed) { HostileTime = FaultClient.FullTime });
             if (run.Finding is not null)
             {
                 bool repeats = Run(codec, run.Schedule).Finding?.What == run.Finding.What;
@@ -130,7 +127,7 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
         }
     }
 
-    private FaultRun<TCommand, TResult> Run(MachineCodec codec, ActorSchedule schedule)
+    private FaultRun<TCommand, TResult> Run(MachineCodec codec, FaultSchedule schedule)
     {
         OnProgress();
         FaultRun<TCommand, TResult> run = _current = new(subject, codec, schedule, OnProgress);
@@ -158,10 +155,10 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
 
         return best;
 
-        void Thin(int count, IEnumerable<int> removed, Func<ActorSchedule, List<int>, ActorSchedule> without) => ScheduleShrinker.Thin(
+        void Thin(int count, IEnumerable<int> removed, Func<FaultSchedule, List<int>, FaultSchedule> without) => Thinning.Thin(
             [.. Enumerable.Range(1, count).Except(removed).Reverse()], some => Try(s => without(s, some)), () => budget > 0);
 
-        bool Try(Func<ActorSchedule, ActorSchedule> change)
+        bool Try(Func<FaultSchedule, FaultSchedule> change)
         {
             budget--;
             FaultRun<TCommand, TResult> run = Run(codec, change(best.Schedule));

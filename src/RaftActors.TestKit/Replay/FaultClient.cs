@@ -1,5 +1,4 @@
 using RaftActors.Internal.Client.Codecs;
-using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit.Replay;
 
@@ -7,7 +6,7 @@ namespace RaftActors.TestKit.Replay;
 /// Sends the user's commands and queries during a run with faults, and records the replies. Every request has its own randomness, so that
 /// a schedule can leave some out without changing the others.
 /// </summary>
-internal sealed class FaultClient(LocalCluster cluster, ActorSchedule schedule, RunRecord record, byte[][] commands, byte[][] queries)
+internal sealed class FaultClient(LocalCluster cluster, FaultSchedule schedule, RunRecord record, byte[][] commands, byte[][] queries)
 {
     /// <summary>The <see cref="ProposeOptions.Key"/> of a command that is to throw after its handler.</summary>
     public const ulong MustThrow = 1;

@@ -5,13 +5,12 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Members.FsmCaller.Typed;
-using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit.Replay;
 
 /// <summary>Runs one schedule with the user's state machine, and then compares its record with a single instance.</summary>
 internal sealed class FaultRun<TCommand, TResult>(
-    CheckSubject<TCommand, TResult> subject, MachineCodec codec, ActorSchedule schedule, Action onProgress)
+    CheckSubject<TCommand, TResult> subject, MachineCodec codec, FaultSchedule schedule, Action onProgress)
     where TCommand : notnull
 {
     private const string InjectedFailure = "injected after the handler, to force an undo";
@@ -24,14 +23,14 @@ internal sealed class FaultRun<TCommand, TResult>(
     // Set when the cluster cannot go on. A difference from the single instance is reported instead, because it is closer to the cause.
     private Finding? _stop;
 
-    public ActorSchedule Schedule => schedule;
+    public FaultSchedule Schedule => schedule;
 
     public RunRecord Record { get; private set; } = new(new(), () => TimeSpan.Zero);
 
     /// <summary>Null if the run has passed.</summary>
     public Finding? Finding { get; private set; }
 
-    /// <inheritdoc cref="ActorFaults.Count"/>
+    /// <inheritdoc cref="ScheduledFaults.Count"/>
     public int Faults { get; private set; }
 
     /// <summary>The clients' commands that have thrown by themselves, in words.</summary>
@@ -51,7 +50,7 @@ internal sealed class FaultRun<TCommand, TResult>(
 
     public void Run()
     {
-        LocalClusterOptions options = schedule.ToOptions(_ => null!, null);
+        LocalClusterOptions options = schedule.ToOptions();
 
         // The log is not kept for a member that lags, so it has to install a snapshot. The user's snapshots may be large or slow.
         // Members that differ keep taking commands, because the comparison with a single instance explains the difference better.
@@ -59,7 +58,6 @@ internal sealed class FaultRun<TCommand, TResult>(
             + "read-only-when-disputed = off";
         using (_cluster = new(options with
         {
-            StateMachine = null,
             TypedStateMachine = _ => subject.Create(),
             Settings = own.WithFallback(options.Settings),
             ApplicationConfig = subject.Settings,
@@ -101,7 +99,7 @@ internal sealed class FaultRun<TCommand, TResult>(
     {
         byte[][] commands = [.. subject.Commands.Select(command => codec.EncodeCommand(command))];
         FaultClient client = new(_cluster, schedule, Record, commands, [.. subject.Queries.Select(subject.Objects.EncodeQuery)]);
-        ActorFaults faults = new(_cluster, schedule) { TargetsStateMachine = true, Narrator = Record.Tell };
+        ApplicationFaults faults = new(_cluster, schedule, Record.Tell);
         Recover();
         while (_cluster.Now < schedule.HostileTime)
         {

@@ -2,7 +2,7 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Values;
-using RaftActors.TestKit.Simulation;
+using RaftActors.TestKit.Invariants;
 
 namespace RaftActors.TestKit.Replay;
 

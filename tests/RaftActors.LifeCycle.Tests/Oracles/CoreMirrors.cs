@@ -3,7 +3,7 @@ using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.TestKit.Simulation;
+using RaftActors.TestKit.Invariants;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Oracles;

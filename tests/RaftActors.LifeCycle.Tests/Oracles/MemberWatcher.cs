@@ -1,5 +1,5 @@
 using RaftActors.Internal.Members;
-using RaftActors.TestKit.Simulation;
+using RaftActors.TestKit.Invariants;
 using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
@@ -14,7 +14,7 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
 {
     private const string NotSynced = "a write is not on the disk";
 
-    private readonly SimulatedMember _image = mirror.ImageOf(id);
+    private readonly MemberImage _image = mirror.ImageOf(id);
     private readonly Queue<Effect.Persist> _unconfirmed = [];
     private readonly Dictionary<long, (long AskedAt, LogIndex MustSee, bool MayUseLease)> _reads = [];
     private RaftInput? _input;
@@ -37,12 +37,11 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
         }
 
         bool isSameDisk = _image.Core?.Incarnation == core.Incarnation;
-        SimulatedJournal before = _image.Journal;
+        JournalImage before = _image.Journal;
         Effect.Persist[] inDoubt = [.. mirror.Members.GetValueOrDefault(id)?._unconfirmed ?? []];
         bool hasLostEntries = !isSameDisk && before.DurableIndex > LogIndex.Zero;
         ThrowUnless(!(FoundsTenant && hasLostEntries), "a tenant is founded again", () => $"{Name} had {before.DurableIndex} entries");
-        _image.MirrorEnd();
-        _image.PutBack(SimulatedJournal.RecoveredBy(core));
+        _image.ReplaceJournal(JournalImage.RecoveredBy(core));
         _image.MirrorStart(core);
 
         // The answer of its previous process may still be on its way to the leader.
@@ -124,7 +123,7 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
         RaftEvent? newest = null;
         while (_unconfirmed.TryPeek(out Effect.Persist? write) && write.Mark <= mark)
         {
-            _image.MirrorDurable(newest = _unconfirmed.Dequeue().Event);
+            _image.Journal.Store(newest = _unconfirmed.Dequeue().Event);
         }
 
         // A later compaction may have deleted it already.
@@ -169,9 +168,9 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
     }
 
     /// <summary>A start finds all that was confirmed, and what else it finds is synced by now.</summary>
-    private void VerifyRecovery(SimulatedJournal before, RaftEvent[] inDoubt)
+    private void VerifyRecovery(JournalImage before, RaftEvent[] inDoubt)
     {
-        SimulatedJournal now = _image.Journal;
+        JournalImage now = _image.Journal;
         (TermState had, TermState has) = (before.DurableTerm, now.DurableTerm);
         bool keepsVote = has.Generation > had.Generation || has.Term > had.Term
             || (has.Term == had.Term && (had.VotedFor.IsNone || has.VotedFor == had.VotedFor));

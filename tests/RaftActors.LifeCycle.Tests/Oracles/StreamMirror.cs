@@ -1,19 +1,12 @@
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.TestKit.Simulation;
+using RaftActors.TestKit.Invariants;
 
 namespace RaftActors.LifeCycle.Tests.Oracles;
 
-/// <summary>The image of one stream's members at which the simulator's invariants look. A broken one is a rule of that name.</summary>
+/// <summary>The image of one stream's members at which the protocol's invariants look. A broken one is a rule of that name.</summary>
 internal sealed class StreamMirror(string name)
 {
-    private const int MaxNodes = 60;
-
-    // The runtime's own entries, such as those of timers, pass the limits that BuffersAreBounded knows.
-    private readonly CoreCluster _cores = new(
-        new SimulationProfile { Voters = 0, Spares = MaxNodes },
-        seed: 0,
-        history => AllInvariants.OfCores(history, largestBatch: 0).Where(invariant => invariant is not BuffersAreBounded));
-
+    private readonly ClusterImage _cores = CreateImage();
     private (Generation Generation, LogIndex Index) _highestCommit;
 
     public string Name => name;
@@ -41,7 +34,7 @@ internal sealed class StreamMirror(string name)
     public bool IsCommitted(EntryId entry) =>
         entry.Index <= Inherited || (entry.Index <= Committed && _cores.History.TermAt(entry.Index) == entry.Term);
 
-    public SimulatedMember ImageOf(NodeId member) => _cores[member.Value];
+    public MemberImage ImageOf(NodeId member) => _cores[member.Value];
 
     /// <summary>What members of an earlier generation do is not part of the stream's history.</summary>
     public bool Counts(RaftCore core) => core.Generation == _cores.Generation;
@@ -56,7 +49,7 @@ internal sealed class StreamMirror(string name)
         }
     }
 
-    public void Check<T>(T what, Action<CoreCluster, T> tell)
+    public void Check<T>(T what, Action<ClusterImage, T> tell)
     {
         try
         {
@@ -66,5 +59,13 @@ internal sealed class StreamMirror(string name)
         {
             throw new ViolationException(e.Invariant, $"{name}: {e.Message}");
         }
+    }
+
+    private static ClusterImage CreateImage()
+    {
+        // The runtime's own entries, such as those of timers, pass the limits that BuffersAreBounded knows.
+        ClusterImage image = new();
+        image.Invariants.AddRange(CoreInvariants.Create(image.History, largestBatch: 0).Where(each => each is not BuffersAreBounded));
+        return image;
     }
 }

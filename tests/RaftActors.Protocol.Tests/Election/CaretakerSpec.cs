@@ -1,5 +1,5 @@
 using RaftActors.Protocol.Tests.Driver;
-using RaftActors.TestKit.Simulation;
+using RaftActors.Protocol.Tests.Simulation;
 using Xunit;
 using static RaftActors.Protocol.Tests.Driver.CoreDriver;
 

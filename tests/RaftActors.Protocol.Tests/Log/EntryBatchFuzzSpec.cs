@@ -1,4 +1,3 @@
-using RaftActors.TestKit.Simulation;
 using RaftActors.Tests.Shared;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,6 +1,5 @@
 using FsCheck;
 using FsCheck.Fluent;
-using RaftActors.TestKit.Simulation;
 using RaftActors.Tests.Shared;
 using Xunit;
 

@@ -1,5 +1,3 @@
-using RaftActors.TestKit.Simulation;
-
 namespace RaftActors.Protocol.Tests.Scripts;
 
 /// <summary>One member in a script: its core, its disk, its timers, its snapshots, what its clients wait for.</summary>

@@ -1,5 +1,5 @@
 using System.Text;
-using RaftActors.TestKit.Simulation;
+using RaftActors.Protocol.Tests.Simulation;
 
 namespace RaftActors.Protocol.Tests.Scripts;
 

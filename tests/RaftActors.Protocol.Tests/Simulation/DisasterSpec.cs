@@ -1,5 +1,4 @@
 using RaftActors.Protocol.Tests.Driver;
-using RaftActors.TestKit.Simulation;
 using RaftActors.Tests.Shared;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,25 +1,24 @@
 using RaftActors.Internal.Members;
 using RaftActors.Persistence;
-using RaftActors.TestKit.Simulation;
+using RaftActors.TestKit.Invariants;
 
 namespace RaftActors.TestKit.Local;
 
 /// <summary>
-/// The image of the members' cores and disks that the invariants of the simulation look at, after every effect and every step of every core: the same ones that judge the
-/// simulated cores. What clients are told is judged elsewhere, by the cluster itself and by the linearizability checker.
+/// Checks the protocol's invariants after every effect and every step of each member's core. What clients are told is judged by the
+/// cluster itself.
 /// </summary>
 internal sealed class ClusterMirror
 {
-    private const int MaxNodes = 60;
     private const int LargestBatch = 64 * 1024;
     private readonly LocalCluster _cluster;
-    private readonly CoreCluster _cores;
+    private readonly ClusterImage _cores = new();
     private bool _detached;
 
     public ClusterMirror(LocalCluster cluster)
     {
         _cluster = cluster;
-        _cores = new CoreCluster(new SimulationProfile { Voters = 0, Spares = MaxNodes }, cluster.Seed, history => AllInvariants.OfCores(history, LargestBatch));
+        _cores.Invariants.AddRange(CoreInvariants.Create(_cores.History, LargestBatch));
     }
 
     /// <summary>A member has stored these entries. That precedes their commit.</summary>
@@ -29,20 +28,11 @@ internal sealed class ClusterMirror
 
     public CommittedHistory Committed => _cores.History;
 
-    /// <summary>Where events are recorded as values, for pictures; null when nobody wants to know.</summary>
-    public SimulationTrace? Recorder { get; private set; }
-
     /// <summary>How often members decided what about entries of sessions, by <see cref="SessionDecision"/>.</summary>
     public IReadOnlyList<long> SessionDecisions => _cores.SessionDecisions;
 
     /// <summary>The invariant that was found broken; null while all hold.</summary>
     public string? Broken { get; private set; }
-
-    public void Record(SimulationTrace trace)
-    {
-        Recorder = trace;
-        trace.Follow(() => _cluster.Now);
-    }
 
     public ICoreWatcher? Watch(MemberRun run) => _detached ? null : new Watcher(this, run, Of(run.Member.Id));
 
@@ -53,7 +43,7 @@ internal sealed class ClusterMirror
     {
         if (payload is JournaledEvent { Content: var fact } && !_detached)
         {
-            Of(member).MirrorDurable(fact);
+            Of(member).Journal.Store(fact);
             if (fact is EntriesAppended appended)
             {
                 Appended?.Invoke(appended.Batch);
@@ -70,11 +60,11 @@ internal sealed class ClusterMirror
 
     public void Wiped(NodeId member) => Of(member).MirrorWipe();
 
-    public SimulatedJournal DiskOf(NodeId member) => Of(member).Journal.Copy();
+    public JournalImage DiskOf(NodeId member) => Of(member).Journal.Copy();
 
-    public void PutBack(NodeId member, SimulatedJournal disk) => Of(member).PutBack(disk.Copy());
+    public void PutBack(NodeId member, JournalImage disk) => Of(member).ReplaceJournal(disk.Copy());
 
-    private SimulatedMember Of(NodeId member) => _cores[member.Value];
+    private MemberImage Of(NodeId member) => _cores[member.Value];
 
     private void Check(Action check)
     {
@@ -85,12 +75,11 @@ internal sealed class ClusterMirror
         catch (InvariantBrokenException e)
         {
             Broken ??= e.Invariant;
-            Recorder?.Add(TraceKind.Violation, NodeId.None, NodeId.None, e.Message);
             _cluster.Violate($"{e.Invariant}: {e.Message}");
         }
     }
 
-    private sealed class Watcher(ClusterMirror mirror, MemberRun run, SimulatedMember image) : ICoreWatcher
+    private sealed class Watcher(ClusterMirror mirror, MemberRun run, MemberImage image) : ICoreWatcher
     {
         private bool IsWatching => run.Alive && !mirror._detached;
 
@@ -105,10 +94,6 @@ internal sealed class ClusterMirror
 
         public void OnInput(RaftCore core, RaftInput input)
         {
-            if (IsWatching && input is not RaftInput.Received)
-            {
-                mirror.Recorder?.Add(TraceKind.Input, image.Id, NodeId.None, input);
-            }
         }
 
         public void OnEffect(RaftCore core, Effect effect)
@@ -116,11 +101,6 @@ internal sealed class ClusterMirror
             if (!IsWatching || !ReferenceEquals(image.Core, core))
             {
                 return;
-            }
-
-            if (effect is not Effect.Send)
-            {
-                mirror.Recorder?.Add(TraceKind.Effect, image.Id, NodeId.None, effect);
             }
 
             mirror.Check(() => mirror._cores.TellEffect(image, effect));

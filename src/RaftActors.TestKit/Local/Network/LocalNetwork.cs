@@ -1,7 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
-using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit.Local;
 
@@ -40,20 +39,18 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
         frame = rewritten;
         NodeId source = from.Member.Id;
         (string text, PeerMessage? message) = Read(frame);
-        object what = message is null ? text : message;
-        int sent = cluster.Mirror.Recorder?.Add(TraceKind.Sent, source, to, what) ?? -1;
         if (!IsOpen(source, to))
         {
-            Lose(source, to, text, "cut off", what, sent);
+            Lose(source, to, text, "cut off");
         }
         else if (message is not null && _drops.Find(d => d.Takes(source, to, message)) is { } drop)
         {
             drop.Count++;
-            Lose(source, to, text, "dropped", what, sent);
+            Lose(source, to, text, "dropped");
         }
         else if (random.Chance(Options.Loss))
         {
-            Lose(source, to, text, "lost", what, sent);
+            Lose(source, to, text, "lost");
         }
         else
         {
@@ -63,16 +60,12 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
             {
                 // A wire copies; two members never share memory.
                 PeerFrame arriving = new(frame.Bytes.ToArray());
-                cluster.Timeline.Add(null, random.Between(Options.MinDelay, Options.MaxDelay), () => Deliver(source, to, arriving, text, what, sent));
+                cluster.Timeline.Add(null, random.Between(Options.MinDelay, Options.MaxDelay), () => Deliver(source, to, arriving, text));
             }
         }
     }
 
-    private void Lose(NodeId from, NodeId to, string text, string why, object what, int sent)
-    {
-        cluster.Note(from, $"-> n{to} {text} ({why})");
-        cluster.Mirror.Recorder?.Add(TraceKind.Lost, to, from, what, sent);
-    }
+    private void Lose(NodeId from, NodeId to, string text, string why) => cluster.Note(from, $"-> n{to} {text} ({why})");
 
     private static (string Text, PeerMessage? Message) Read(PeerFrame frame)
     {
@@ -94,24 +87,22 @@ internal sealed class LocalNetwork(LocalCluster cluster, ClusterRandom random, L
         _ => $"{message.GetType().Name} t{message.Term} {bytes}B",
     };
 
-    private void Deliver(NodeId from, NodeId to, PeerFrame frame, string text, object what, int sent)
+    private void Deliver(NodeId from, NodeId to, PeerFrame frame, string text)
     {
         LocalMember target = cluster.MemberOf(to);
         if (!IsOpen(from, to) || target.Run is not { Receiver: { } receiver } run)
         {
             cluster.Note(to, $"<- n{from} {text} (nobody there)");
-            cluster.Mirror.Recorder?.Add(TraceKind.Lost, to, from, what, sent);
             return;
         }
 
         if (target.Paused)
         {
-            target.Held.Add(new Timeline.Plan(run, () => Deliver(from, to, frame, text, what, sent), null, null));
+            target.Held.Add(new Timeline.Plan(run, () => Deliver(from, to, frame, text), null, null));
             return;
         }
 
         cluster.Note(to, $"<- n{from} {text}");
-        cluster.Mirror.Recorder?.Add(TraceKind.Delivered, to, from, what, sent);
         receiver.Tell(frame, ReturnPath(run, from));
     }
 

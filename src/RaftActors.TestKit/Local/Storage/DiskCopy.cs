@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using RaftActors.TestKit.Invariants;
 using RaftActors.TestKit.Local;
-using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit;
 
@@ -11,7 +11,7 @@ public sealed class DiskCopy
         NodeId member,
         Dictionary<string, (ImmutableArray<LocalJournalStore.StoredEvent> Events, long Highest)> events,
         Dictionary<string, SortedDictionary<long, LocalSnapshotStore.StoredSnapshot>> snapshots,
-        SimulatedJournal image,
+        JournalImage image,
         FolderImage state)
     {
         Member = member;
@@ -29,7 +29,7 @@ public sealed class DiskCopy
     internal Dictionary<string, SortedDictionary<long, LocalSnapshotStore.StoredSnapshot>> Snapshots { get; }
 
     /// <summary>The same as the invariants see it.</summary>
-    internal SimulatedJournal Image { get; }
+    internal JournalImage Image { get; }
 
     /// <summary>Empty for a state in memory.</summary>
     internal FolderImage State { get; }

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence;
-using RaftActors.TestKit.Simulation;
 using AkkaSerialization = Akka.Serialization.Serialization;
+using RaftActors.TestKit.Invariants;
 
 namespace RaftActors.TestKit.Local;
 
@@ -147,7 +147,7 @@ internal sealed class LocalJournalStore(LocalCluster cluster, NodeId member, Clu
     }
 
     /// <summary>What is on the disk now.</summary>
-    public DiskCopy Copy(SimulatedJournal image, FolderImage state) => new(
+    public DiskCopy Copy(JournalImage image, FolderImage state) => new(
         member, _events.ToDictionary(e => e.Key, e => (e.Value.List.ToImmutableArray(), e.Value.Highest)), Snapshots.Copy(), image, state);
 
     /// <summary>An earlier copy takes the place of everything.</summary>
