@@ -1,3 +1,4 @@
+using RaftActors.TestKit;
 using RaftActors.TestKit.Linearizability;
 
 namespace RaftActors.Protocol.Tests.Simulation;

@@ -17,7 +17,7 @@ internal sealed class SimulatedStore : IStateMachine
 
     public static byte[] Get(string key) => Encoding.UTF8.GetBytes(key);
 
-    public void Apply(CommittedEntries entries)
+    public void Apply(RaftActors.CommittedEntries entries)
     {
         foreach (CommittedEntry entry in entries)
         {
