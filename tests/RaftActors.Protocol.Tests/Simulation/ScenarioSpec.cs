@@ -1,6 +1,6 @@
 using Xunit;
 
-using RaftActors.TestKit.Simulation;
+using RaftActors.Protocol.Tests.Simulation;
 
 namespace RaftActors.Protocol.Tests.Simulation;
 
