@@ -127,11 +127,14 @@ Task("Simulate").Does(() =>
         return;
     }
 
-    Dotnet($"build src/RaftActors.Node/RaftActors.Node.csproj -c {configuration} -v quiet -nologo -clp:NoSummary");
+    const string Cores = "tests/RaftActors.Protocol.Tests";
+    Dotnet($"build {Cores} -c {configuration} -v quiet -nologo -clp:NoSummary");
     var first = Argument("seed", Random.Shared.NextInt64(1, long.MaxValue - 1_000_000_000).ToString());
     var arguments = $"--seed {first} --seeds {Argument("seeds", "100000")} --faults {Argument("faults", "all")} --out artifacts/simulation";
-    Console.WriteLine($"raftactors simulate {arguments}");
-    var exit = Dotnet($"run --project src/RaftActors.Node/RaftActors.Node.csproj -c {configuration} --no-build -- simulate {arguments}", mayFail: true);
+    if (HasArgument("nodes")) arguments += $" --nodes {Argument("nodes", "")}";
+    if (HasArgument("actors")) arguments += " --actors";
+    Console.WriteLine($"simulate {arguments}");
+    var exit = Dotnet($"{Cores}/bin/{configuration}/net10.0/RaftActors.Protocol.Tests.dll {arguments}", mayFail: true);
     if (exit != 0) throw new Exception($"The simulation ended with exit code {exit}; the seed and the picture stand above.");
 });
 
@@ -145,7 +148,7 @@ Task("Docs").Does(() =>
 {
     CleanDirectories(new[] { "artifacts/api", "artifacts/api-assemblies", "artifacts/docs" });
     // Between them, these bring every library and what it depends on.
-    foreach (var name in new[] { "Node", "Dcf", "EntityFrameworkCore" })
+    foreach (var name in new[] { "Node", "Dcf", "EntityFrameworkCore", "TestKit" })
     {
         Dotnet($"build src/RaftActors.{name} -c {configuration} -v quiet -nologo -clp:NoSummary -p:CopyLocalLockFileAssemblies=true");
         CopyFiles($"src/RaftActors.{name}/bin/{configuration}/net10.0/*.{{dll,xml}}", "artifacts/api-assemblies");
@@ -173,7 +176,7 @@ var largeTypes = new Dictionary<string, int>
     ["RaftActors.Dcf.Dcf"] = 802,
     ["RaftActors.Journal.Wal.LogWriter"] = 723,
     ["RaftActors.TestKit.LocalCluster"] = 895,
-    ["RaftActors.TestKit.Simulation.SimulatedMember"] = 1141,
+    ["RaftActors.Protocol.Tests.Simulation.SimulatedMember"] = 1105,
 };
 
 Task("Rules").Does(() =>

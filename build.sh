@@ -22,6 +22,7 @@ targets() {
                       --fresh=true (throw away the data of former runs)
   ./build.sh simulate simulated clusters under faults, 100,000 seeds from a fresh one on; a failure is shrunk and drawn
                       --seeds=N --seed=S --faults=all|network|storage|time|crashes|operators|features|calm
+                      --nodes=N (voters) --actors (the real actors instead of the cores alone)
                       --life (instead, 1,000 lives of a hosted service through all procedures) --plan=TEXT (repeat one)
                       --keep-going (after a failed life) --steps (write every step of a life to a file)
                       --jobs=N (lives at once; by default one for each core) --coverage (measure which branches the lives reach)
