@@ -78,14 +78,14 @@ internal sealed class BackupHealth(string folder, RaftClock clock, ILoggingAdapt
     public void Update(List<StreamBackups> streams, string? damage)
     {
         StreamBackups? oldest = streams.MinBy(stream => stream.UnsavedSince);
-        string lack = oldest is { LacksWhole: true } ? "waits for a whole backup" : "has later entries";
+        string lack = oldest is { Saved.LacksWhole: true } ? "waits for a whole backup" : "has later entries";
         _state = _state with
         {
             Damage = damage,
             UnsavedSince = oldest?.UnsavedSince,
             WhyUnsaved = oldest is null ? null : $"stream {oldest.Stream.Definition.Label} {lack}",
-            WholeFailure = streams.Find(stream => stream.WholeFailure is not null) is { } failed
-                ? $"the whole backup of stream {failed.Stream.Definition.Label} has failed, and is retried: {failed.WholeFailure}"
+            WholeFailure = streams.Find(stream => stream.Claim.Failure is not null) is { } failed
+                ? $"the whole backup of stream {failed.Stream.Definition.Label} has failed, and is retried: {failed.Claim.Failure}"
                 : null,
         };
     }

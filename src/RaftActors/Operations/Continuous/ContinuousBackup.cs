@@ -300,7 +300,7 @@ internal sealed class ContinuousBackup
 
         foreach (StreamBackups finished in _node.IsShuttingDown ? [] : _streams.FindAll(stream => stream.IsFinished))
         {
-            if (finished.LastRow is { } row)
+            if (finished.Rows.Last is { } row)
             {
                 _dormant.Add(row);
             }
@@ -349,7 +349,7 @@ internal sealed class ContinuousBackup
         bool isDue = streams.Exists(stream => stream.IsDue(now, isFinal));
         bool beginsSeries = writer.BeginsSeries(now);
         bool isRegular = _hasFailed || _mustAnswerHold || isFinal || beginsSeries || now - _writtenAt >= MaxPause(streams);
-        if (!isDue && !isRegular && !streams.Exists(stream => stream.HasUrgentChange))
+        if (!isDue && !isRegular && !streams.Exists(stream => stream.Rows.HasUrgentChange))
         {
             _health.OnWorked();
             return false;
@@ -366,7 +366,7 @@ internal sealed class ContinuousBackup
         foreach (StreamBackups stream in streams.Where(stream => stream.RefreshPosition()).OrderBy(stream => stream.UnsavedSince))
         {
             long share = stream.Leads || stream.IsDue(now, isFinal) ? Math.Min(maxBytes - bytes, MaxStreamBytes) : 0;
-            if (await stream.NextRowAsync(share, beginsSeries, Now, runs).ConfigureAwait(false) is { } row)
+            if (await stream.Rows.NextAsync(share, beginsSeries, Now, runs).ConfigureAwait(false) is { } row)
             {
                 rows.Add((stream, row));
                 bytes += row.Runs?.Sum(run => (long)run.Size) ?? 0;
@@ -386,7 +386,7 @@ internal sealed class ContinuousBackup
                     _memo.OnWritten();
                 }
             }).ConfigureAwait(false);
-            rows.ForEach(row => row.Stream.OnWritten(row.Row));
+            rows.ForEach(row => row.Stream.Rows.OnWritten(row.Row));
             _dormant.OnWritten();
             _writtenAt = now;
             _hasFailed = false;
@@ -405,7 +405,7 @@ internal sealed class ContinuousBackup
             return FolderReadInterval;
         }
 
-        return streams.Exists(static stream => stream.IsCopying) ? CopyingInterval : IdleInterval;
+        return streams.Exists(static stream => stream.Claim.IsCopying) ? CopyingInterval : IdleInterval;
     }
 
     /// <summary>
@@ -441,7 +441,7 @@ internal sealed class ContinuousBackup
         if ((lostSeries ?? lostNodeFolder) is { } path)
         {
             BackupLogLines.FileLost(_log, path);
-            _streams.ForEach(stream => stream.DistrustWholesBefore(Date));
+            _streams.ForEach(stream => stream.Saved.DistrustWholesBefore(Date));
         }
 
         if (writer.BeginsSeries(now))
@@ -520,7 +520,7 @@ internal sealed class ContinuousBackup
     /// </summary>
     private void DistrustWholeIfMissing(StreamBackups stream, TimeSpan now, bool isFinal)
     {
-        if (stream.Whole is not { } whole)
+        if (stream.Saved.Whole is not { } whole)
         {
             return;
         }
@@ -537,7 +537,7 @@ internal sealed class ContinuousBackup
             BackupLogLines.FileLost(_log, _settings.Folder);
         }
 
-        stream.DistrustCurrentWhole();
+        stream.Saved.DistrustCurrentWhole();
         stream.UpdateChain(_view.Cluster, now, Date, isFinal);
     }
 

@@ -80,7 +80,7 @@ internal sealed class FolderAudits(BackupSettings settings, RaftClock clock, ILo
 
         if (_pass is null)
         {
-            WholeFile[] adopted = [.. streams.Where(stream => stream.Leads).Select(stream => stream.Whole).OfType<WholeFile>()
+            WholeFile[] adopted = [.. streams.Where(stream => stream.Leads).Select(stream => stream.Saved.Whole).OfType<WholeFile>()
                 .Where(whole => !whole.Path.StartsWith(writer.Folder, StringComparison.Ordinal))];
             _pass = new FolderAudit(settings, writer.Folder, adopted, date);
             _passBegan = clock.Now;
@@ -113,7 +113,7 @@ internal sealed class FolderAudits(BackupSettings settings, RaftClock clock, ILo
             {
                 BackupLogLines.FileDamaged(log, damage.Reason);
                 List<StreamBackups> affected = streams.FindAll(stream => damage.Streams is null || damage.Streams.Contains(stream.Key));
-                affected.ForEach(stream => stream.DistrustWholesBefore(damage.Time + 1));
+                affected.ForEach(stream => stream.Saved.DistrustWholesBefore(damage.Time + 1));
             }
         }
 

@@ -68,7 +68,7 @@ internal sealed class WholeBackups(RaftStreams node)
 
             // A stream that cannot be restored at all does not wait for long, whatever the attempt has cost.
             TimeSpan pause = Backoff.AfterAttempt(Clock.Now - job.Began, MinRetryPause);
-            if (job.Stream.LacksWhole && pause > MaxUrgentPause)
+            if (job.Stream.Saved.LacksWhole && pause > MaxUrgentPause)
             {
                 pause = MaxUrgentPause;
             }
@@ -78,7 +78,7 @@ internal sealed class WholeBackups(RaftStreams node)
                 pause = node.Settings.Backup.WholeInterval;
             }
 
-            job.Stream.OnWholeFailed(job.Task.Exception?.FullMessage(), Clock.Now + pause);
+            job.Stream.Claim.OnFailed(job.Task.Exception?.FullMessage(), Clock.Now + pause);
         }
     }
 
@@ -93,8 +93,9 @@ internal sealed class WholeBackups(RaftStreams node)
             return;
         }
 
-        IEnumerable<StreamBackups> waiting = streams.Where(stream => stream.IsCopying && !_jobs.Exists(job => job.Stream == stream));
-        foreach (StreamBackups stream in waiting.OrderBy(stream => !stream.LacksWhole))
+        IEnumerable<StreamBackups> waiting =
+            streams.Where(stream => stream.Claim.IsCopying && !_jobs.Exists(job => job.Stream == stream));
+        foreach (StreamBackups stream in waiting.OrderBy(stream => !stream.Saved.LacksWhole))
         {
             if (stream is { Term: > 0, Key: var key })
             {
@@ -102,7 +103,7 @@ internal sealed class WholeBackups(RaftStreams node)
                 return;
             }
 
-            stream.OnWholeFailed(null, Clock.Now);
+            stream.Claim.OnFailed(null, Clock.Now);
         }
     }
 
