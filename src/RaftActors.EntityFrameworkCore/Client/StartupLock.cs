@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Event;
 using Microsoft.Data.Sqlite;
@@ -13,8 +12,7 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// </summary>
 /// <remarks>
 /// A node that is silent or hangs loses the lock, and takes it again if it continues. <see cref="StartupHold"/> then decides whether it may
-/// still write. <c>Program.cs</c> may also go on after the host has started. Nothing signals the end of that code, which may be a loop that
-/// never ends, so it gets <i>late turns</i>, which end by the clock.
+/// still write. <c>Program.cs</c> may also go on after the host has started, in <see cref="LateTurns"/>.
 /// </remarks>
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, and lives as long as the host's tokens.")]
@@ -40,32 +38,15 @@ internal sealed class StartupLock
     /// <summary>The pause before the next attempt to get the lock, after a transient failure.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>
-    /// How long the node keeps the lock after its host has started, in case <c>Program.cs</c> now writes what it has decided before.
-    /// </summary>
-    private static readonly TimeSpan MaxIdleAfterStart = TimeSpan.FromSeconds(2);
-
-    /// <summary>How long a late turn lasts without a use of a database. The next node's start-up code waits for that long.</summary>
-    private static readonly TimeSpan MaxIdleInLateTurn = TimeSpan.FromSeconds(8);
-
-    /// <summary>
-    /// How long a late turn may last, or go on after a migration. Code that is still busy then is the application's ordinary work.
-    /// </summary>
-    private static readonly TimeSpan MaxLateTurn = TimeSpan.FromSeconds(20);
-
-    /// <summary>For how long after the host's start a late turn may be asked for.</summary>
-    private static readonly TimeSpan LatePeriod = TimeSpan.FromMinutes(1);
-
-    /// <summary>How often the limits of late turns are checked.</summary>
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
-
     private readonly HostPhase _phase;
+    private readonly StartupActivity _activity = new();
+    private readonly LateTurns _lateTurns;
+
+    /// <summary>Another node's reservation holds for as long as start-up code may be idle.</summary>
+    private readonly ReservationWatch _reservations = new(MaxIdle);
 
     /// <summary>Cancelled when no more code counts as start-up code. That releases the lock, and ends all waits for it.</summary>
     private readonly CancellationTokenSource _ended = new();
-
-    /// <summary>Keeps a call from beginning while an unused lock is being released, and guards the time of a late turn.</summary>
-    private readonly Lock _idleGate = new();
 
     /// <summary>Lets only one of this node's callers at a time acquire or confirm the lock.</summary>
     private readonly FifoGate _gate = new();
@@ -85,48 +66,17 @@ internal sealed class StartupLock
     /// <summary>The lock's source on an early node that has reserved it as it stopped; null once this node has the lock again.</summary>
     private volatile DatabaseSource? _reservedBy;
 
-    /// <summary>The reservation of another node that this one has last seen, and the timestamp at which it first did.</summary>
-    private (long Id, long SeenAt) _reservation;
-
     /// <summary>The log of the node that has last asked for the lock.</summary>
     private volatile ILoggingAdapter _log = NoLogger.Instance;
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp from which the current late turn is measured; null outside of one.</summary>
-    private long? _lateTurnBeganAt;
-
-    /// <summary>True once the code of <c>Program.cs</c> has had the lock.</summary>
-    private volatile bool _isUsedByProgram;
-
     /// <summary>True if the start-up code has run a query since its last commit.</summary>
     private volatile bool _hasQueriedLast;
-
-    /// <summary>
-    /// True once this node has decided to start without the start-up lock, because the lock's database is not deployed yet or takes no
-    /// writes.
-    /// </summary>
-    private volatile bool _isBypassed;
-
-    /// <summary>
-    /// How many calls of the start-up code are using or waiting for a database. While there is one, the code is not idle, and does not lose
-    /// the start-up lock for that.
-    /// </summary>
-    private int _openCalls;
-
-    /// <summary>
-    /// How many migrations the start-up code is running. While there is one, the code may keep other nodes waiting for longer than
-    /// <see cref="MaxDuration"/>.
-    /// </summary>
-    private int _openMigrations;
-
-    /// <summary>
-    /// The <see cref="Stopwatch"/> timestamp at which the start-up code's last database call ended. Its idle time runs from here.
-    /// </summary>
-    private long _lastActiveAt = Stopwatch.GetTimestamp();
 
     /// <summary>Creates the lock of one application, not yet held. It is released by itself when the start-up code has ended.</summary>
     public StartupLock(HostPhase phase)
     {
         _phase = phase;
+        _lateTurns = new LateTurns(this, _activity, phase);
         phase.Started.UnsafeRegister(state => _ = WatchLateTurnsAsync(), null);
     }
 
@@ -134,7 +84,13 @@ internal sealed class StartupLock
     /// True if the calling code has to take this lock to use a database. False for all but start-up code, and if this node has to start
     /// without the lock.
     /// </summary>
-    public bool IsActive => !_isBypassed && !_ended.IsCancellationRequested && _phase.IsStartupCode;
+    public bool IsActive => !IsBypassed && !_ended.IsCancellationRequested && _phase.IsStartupCode;
+
+    /// <summary>
+    /// True once this node has decided to start without the start-up lock, because the lock's database is not deployed yet or takes no
+    /// writes.
+    /// </summary>
+    public bool IsBypassed { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
     /// <summary>
     /// The database that the start-up code has connected to last; null before the first. If a rolling deployment has not brought that one
@@ -142,46 +98,20 @@ internal sealed class StartupLock
     /// </summary>
     public DatabaseClient? LastRequestedDatabase { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>
-    /// Marks a database call of the start-up code as running, until the result is disposed. Meanwhile the code does not count as idle, and
-    /// so does not lose the lock for that.
-    /// </summary>
-    public IDisposable BeginCall()
-    {
-        lock (_idleGate)
-        {
-            Interlocked.Increment(ref _openCalls);
-        }
-
-        return new Scope(() =>
-        {
-            Volatile.Write(ref _lastActiveAt, Stopwatch.GetTimestamp());
-            Interlocked.Decrement(ref _openCalls);
-        });
-    }
+    /// <inheritdoc cref="StartupActivity.BeginCall"/>
+    public IDisposable BeginCall() => _activity.BeginCall();
 
     /// <summary>
     /// Marks a migration as running, until the result is disposed. Meanwhile the start-up code may keep the lock for longer than
     /// <see cref="MaxDuration"/>.
     /// </summary>
-    public IDisposable BeginMigration()
-    {
-        Interlocked.Increment(ref _openMigrations);
-        return new Scope(() =>
-        {
-            lock (_idleGate)
-            {
-                _lateTurnBeganAt = _lateTurnBeganAt is null ? null : Stopwatch.GetTimestamp();
-                Interlocked.Decrement(ref _openMigrations);
-            }
-        });
-    }
+    public IDisposable BeginMigration() => _activity.BeginMigration();
 
     /// <summary>
     /// True if the start-up code does not hold the lock, or has used no database for the given time. A migration of such code counts as
     /// idle, and may lose the write lock of its database. Always false once the host has started.
     /// </summary>
-    public bool IsStalled(TimeSpan limit) => !_phase.HasStarted && (_hold?.IsHeld != true || IsIdle(limit));
+    public bool IsStalled(TimeSpan limit) => !_phase.HasStarted && (_hold?.IsHeld != true || _activity.IsIdle(limit));
 
     /// <summary>
     /// Notes a query of the start-up code. After the host's start, that code may be ordinary work which must not fail for good, so its
@@ -214,7 +144,7 @@ internal sealed class StartupLock
                 await waiting.PauseAsync(RetryDelay).ConfigureAwait(false);
             }
 
-            OnEntered();
+            _lateTurns.OnEntered();
         }
         catch (OperationCanceledException) when (!IsActive && !call.Token.IsCancellationRequested)
         {
@@ -227,6 +157,22 @@ internal sealed class StartupLock
     /// undone, so that nodes with another build can start. The code's next statement acquires it again.
     /// </summary>
     public void ReleaseUntilNextUse() => Interlocked.Exchange(ref _hold, null)?.Dispose();
+
+    /// <summary>Releases the lock in a pause of a late turn. If a query came last, the next hold checks whether it is outdated.</summary>
+    public void Interrupt()
+    {
+        _interrupted = _hasQueriedLast ? _hold : null;
+        ReleaseUntilNextUse();
+    }
+
+    /// <summary>Logs why the start-up code is about to lose the lock, if another node is waiting for it.</summary>
+    public void LogLossIfWanted(string reason)
+    {
+        if (_hold is { IsWanted: true })
+        {
+            StoreQueryLogLines.StartupLockUnused(_log, reason);
+        }
+    }
 
     /// <summary>
     /// Checks that start-up code may still commit: it holds the start-up lock, and has not read outdated data. It is called before each
@@ -254,10 +200,6 @@ internal sealed class StartupLock
             throw Failures.LockLost("this node has lost the start-up lock to another node");
         }
     }
-
-    /// <summary>True if the start-up code has no database call running, and has had none for the given time.</summary>
-    private bool IsIdle(TimeSpan limit) =>
-        Volatile.Read(ref _openCalls) == 0 && Stopwatch.GetElapsedTime(Volatile.Read(ref _lastActiveAt)) > limit;
 
     /// <summary>
     /// Makes one attempt to get ready to use a database: confirms or acquires the lock, and waits out the commits of earlier holders.
@@ -291,7 +233,9 @@ internal sealed class StartupLock
         try
         {
             StartupHold? previous = _hold ?? _interrupted;
-            if (await StartupHold.TryAcquireAsync(client, previous, WhyHung, HasExpired, call).ConfigureAwait(false) is { } hold)
+            StartupHold? hold =
+                await StartupHold.TryAcquireAsync(client, previous, WhyHung, _reservations.HasExpired, call).ConfigureAwait(false);
+            if (hold is not null)
             {
                 Keep(hold, source, client);
             }
@@ -332,40 +276,11 @@ internal sealed class StartupLock
         };
     }
 
-    /// <summary>True if this node has seen the same reservation of another node for as long as start-up code may be idle.</summary>
-    private bool HasExpired(long reservation)
-    {
-        if (_reservation.Id != reservation)
-        {
-            _reservation = (reservation, Stopwatch.GetTimestamp());
-        }
-
-        return Stopwatch.GetElapsedTime(_reservation.SeenAt) > MaxIdle;
-    }
-
-    /// <summary>Begins a late turn, if the code of <c>Program.cs</c> has got the lock after the host's start.</summary>
-    private void OnEntered()
-    {
-        lock (_idleGate)
-        {
-            _isUsedByProgram |= _phase.IsProgram;
-            if (_phase.IsProgram && _phase.HasStarted)
-            {
-                _lateTurnBeganAt ??= Stopwatch.GetTimestamp();
-            }
-        }
-    }
-
     /// <summary>Runs from the host's start until no more code counts as start-up code, and releases the lock when it is unused.</summary>
     private async Task WatchLateTurnsAsync()
     {
         await EndReservationAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Volatile.Write(ref _lastActiveAt, Stopwatch.GetTimestamp());
-        while (!_isBypassed && !_phase.IsStopping && CheckLateTurn())
-        {
-            await Task.Delay(CheckInterval, CancellationToken.None).ConfigureAwait(false);
-        }
-
+        await _lateTurns.WatchAsync().ConfigureAwait(false);
         _ended.Cancel();
     }
 
@@ -375,7 +290,7 @@ internal sealed class StartupLock
     /// </summary>
     private async Task EndReservationAsync()
     {
-        while (!_isBypassed && _reservedBy?.Successor is { } source)
+        while (!IsBypassed && _reservedBy?.Successor is { } source)
         {
             CallContext call = new(IsAsync: true, CallContext.Unlimited, source.HostStoppingToken());
             using FifoGate.Pass pass = await _gate.EnterAsync(call).ConfigureAwait(false);
@@ -384,45 +299,6 @@ internal sealed class StartupLock
                 await TryAcquireAsync(source, call).ConfigureAwait(false);
                 await call.PauseAsync(RetryDelay).ConfigureAwait(false);
             }
-        }
-    }
-
-    /// <summary>Releases the lock if it is unused. Returns false when no more code counts as start-up code.</summary>
-    private bool CheckLateTurn()
-    {
-        lock (_idleGate)
-        {
-            // A migration that hangs loses the lock through WhyHung.
-            if (Volatile.Read(ref _openMigrations) > 0)
-            {
-                return true;
-            }
-
-            if (_lateTurnBeganAt is not { } beganAt)
-            {
-                if (IsIdle(MaxIdleAfterStart) || (!_isUsedByProgram && Volatile.Read(ref _openCalls) == 0))
-                {
-                    ReleaseUntilNextUse();
-                }
-
-                return _phase.SinceStart < LatePeriod || Volatile.Read(ref _openCalls) > 0;
-            }
-
-            if (IsIdle(MaxIdleInLateTurn))
-            {
-                _interrupted = _hasQueriedLast ? _hold : null;
-                _lateTurnBeganAt = null;
-                ReleaseUntilNextUse();
-                return true;
-            }
-
-            bool isOver = Stopwatch.GetElapsedTime(beganAt) > MaxLateTurn;
-            if (isOver && _hold is { IsWanted: true })
-            {
-                StoreQueryLogLines.StartupLockUnused(_log, $"it has gone on for {MaxLateTurn.TotalSeconds} s after the host's start");
-            }
-
-            return !isOver;
         }
     }
 
@@ -449,7 +325,7 @@ internal sealed class StartupLock
     private string? WhyHung(TimeSpan waited)
     {
         string? reason = null;
-        if (IsIdle(MaxIdle))
+        if (_activity.IsIdle(MaxIdle))
         {
             reason = $"it has not used a database for {MaxIdle.TotalSeconds} s, while they were waiting";
         }
@@ -458,7 +334,7 @@ internal sealed class StartupLock
             // The deployment cannot reach the other nodes while they wait.
             reason = $"it needs the database {missing.Name}, which not all nodes have yet";
         }
-        else if (waited > MaxDuration && Volatile.Read(ref _openMigrations) == 0)
+        else if (waited > MaxDuration && !_activity.IsMigrating)
         {
             reason = $"they have waited for it for {MaxDuration.TotalMinutes} minutes";
         }
@@ -474,13 +350,7 @@ internal sealed class StartupLock
     /// <summary>Lets this node's start-up code run without the lock from now on, and logs why.</summary>
     private void ContinueWithoutLock(string reason)
     {
-        _isBypassed = true;
+        IsBypassed = true;
         StoreQueryLogLines.StartupLockUnused(_log, reason);
-    }
-
-    /// <summary>Runs an action when it is disposed.</summary>
-    private sealed class Scope(Action end) : IDisposable
-    {
-        public void Dispose() => end();
     }
 }
