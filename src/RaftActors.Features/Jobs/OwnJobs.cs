@@ -33,6 +33,9 @@ internal sealed class OwnJobs : Feature
     /// <summary>The entry that this member has failed to apply in time for a grant. Until it has, it takes no job.</summary>
     private LogIndex _missed;
 
+    /// <summary>What <see cref="CanRunJobs"/> was at the last review.</summary>
+    private bool _couldRunJobs;
+
     public OwnJobs(FeatureContext member)
     {
         _member = member;
@@ -78,7 +81,11 @@ internal sealed class OwnJobs : Feature
                 // Only a grant waits for entries, and the timer runs while one does.
                 break;
             case JobsChanged:
-            case not null when _slots.Count > 0:
+                Review();
+                break;
+            case not null when _slots.Count > 0 && (_timer.IsRunning || CanRunJobs != _couldRunJobs):
+                // Any other input matters only while something is awaited, or if the member has become unable or able to run jobs. The
+                // beginning of a shutdown has no input of its own.
                 Review();
                 break;
         }
@@ -141,6 +148,7 @@ internal sealed class OwnJobs : Feature
             return;
         }
 
+        _couldRunJobs = CanRunJobs;
         JobState[] jobs = [.. Host.Offers.Select(Advance)];
         bool needsTerm = _spoiledIn == Term && Term != Term.Zero;
         bool hasChanged = needsTerm != _report.NeedsTerm || !jobs.SequenceEqual(_report.Jobs);

@@ -17,7 +17,7 @@ public sealed class EarlierLeaderJobSpec
     public void Cancelled_run_must_keep_writing_and_no_other_must_begin()
     {
         BareNode node = new(3);
-        Job job = new();
+        StubJob job = new();
         MachineTraits traits = new();
         OwnBuild build = new(traits, new LocalBuilds());
         FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), traits, build, new RuleEntries(), default);
@@ -51,50 +51,5 @@ public sealed class EarlierLeaderJobSpec
         }
 
         return last!;
-    }
-
-    private sealed class Job : IJobHost, IJobRun
-    {
-        public long Incarnation => 1;
-
-        public IReadOnlyList<JobOffer> Offers => [new("job", JobPhase.Waiting, TimeSpan.FromSeconds(30))];
-
-        public bool IsCatalog => false;
-
-        public bool IsShuttingDown => false;
-
-        public bool IsStopping => false;
-
-        public Term WritesIn { get; private set; }
-
-        public bool HasReturned { get; set; }
-
-        public Term InDoubtIn => Term.Zero;
-
-        public bool IsCancelled { get; private set; }
-
-        public TimeSpan HeardAt(NodeId peer) => TimeSpan.Zero;
-
-        public IJobRun Start(string job, Term term)
-        {
-            WritesIn = term;
-            return this;
-        }
-
-        public void Publish((NodeId Member, string Job)[] known)
-        {
-        }
-
-        public void Publish(NodeId[] holders, string? whyUnplaced)
-        {
-        }
-
-        public void Cancel() => IsCancelled = true;
-
-        public void Extend(Term term) => WritesIn = term;
-
-        public void Revoke() => WritesIn = Term.Zero;
-
-        public bool TryEnd() => true;
     }
 }
