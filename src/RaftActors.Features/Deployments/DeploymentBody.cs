@@ -1,6 +1,6 @@
-using System.Collections.Immutable;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Versions;
+using static RaftActors.Features.Messaging.MessageData;
 
 namespace RaftActors.Features.Deployments;
 
@@ -109,46 +109,4 @@ internal static class DeploymentBody
             Class = from.ReadString(),
             IsLearner = from.ReadBoolean(),
         };
-
-    private static byte[] Write(Action<BinaryWriter> write)
-    {
-        using MemoryStream bytes = new();
-        using BinaryWriter to = new(bytes);
-        write(to);
-        return bytes.ToArray();
-    }
-
-    private static void WriteList<T>(BinaryWriter to, ImmutableArray<T> items, Action<T> write)
-    {
-        to.Write(items.Length);
-        foreach (T item in items)
-        {
-            write(item);
-        }
-    }
-
-    private static ReplicaMessage? Read(ReadOnlyMemory<byte> data, Func<BinaryReader, ReplicaMessage> read)
-    {
-        using BinaryReader from = new(new MemoryStream(data.ToArray()));
-        try
-        {
-            return read(from);
-        }
-        catch (Exception e) when (e is IOException or FormatException)
-        {
-            return null;
-        }
-    }
-
-    // The list grows with what is really there, so a false count allocates nothing.
-    private static ImmutableArray<T> ReadList<T>(BinaryReader from, Func<T> read)
-    {
-        List<T> items = [];
-        for (uint left = from.ReadUInt32(); left > 0; left--)
-        {
-            items.Add(read());
-        }
-
-        return [.. items];
-    }
 }

@@ -1,4 +1,5 @@
 using RaftActors.Features.Messaging;
+using static RaftActors.Features.Messaging.MessageData;
 
 namespace RaftActors.Features.Jobs;
 
@@ -47,19 +48,15 @@ internal sealed record JobReport(long Incarnation, long Revision, bool NeedsTerm
     public JobState? Find(string job) => Array.Find(Jobs, state => state.Name == job);
 
     public override MessageFields Encode() =>
-        new(13, [JobMessages.Report, Incarnation, Revision, NeedsTerm ? 1 : 0], JobMessages.Write(Write));
+        new(13, [JobMessages.Report, Incarnation, Revision, NeedsTerm ? 1 : 0], Write(WriteJobs));
 
-    private void Write(BinaryWriter to)
+    private void WriteJobs(BinaryWriter to) => WriteList(to, Jobs, job =>
     {
-        to.Write(Jobs.Length);
-        foreach (JobState job in Jobs)
-        {
-            to.Write(job.Name);
-            to.Write(job.Ticket);
-            to.Write((byte)job.Phase);
-            to.Write(job.WritesIn.Value);
-        }
-    }
+        to.Write(job.Name);
+        to.Write(job.Ticket);
+        to.Write((byte)job.Phase);
+        to.Write(job.WritesIn.Value);
+    });
 }
 
 /// <summary>From the leader: all grants of the receiver, which answers unless they name its current report.</summary>
@@ -75,25 +72,22 @@ internal sealed record JobOrders(long Incarnation, long Revision, JobGrant[] Gra
     /// <summary>In place of a job's name: the member has no other jobs than those that are listed.</summary>
     public const string NoOtherJob = "";
 
-    public override MessageFields Encode() => new(13, [JobMessages.Orders, Incarnation, Revision], JobMessages.Write(Write));
+    public override MessageFields Encode() => new(13, [JobMessages.Orders, Incarnation, Revision], Write(WriteLists));
 
-    private void Write(BinaryWriter to)
+    private void WriteLists(BinaryWriter to)
     {
-        to.Write(Grants.Length);
-        foreach (JobGrant grant in Grants)
+        WriteList(to, Grants, grant =>
         {
             to.Write(grant.Name);
             to.Write(grant.Ticket);
             to.Write(grant.After.Value);
             to.Write(grant.IsRecalled);
-        }
-
-        to.Write(Known.Length);
-        foreach ((NodeId member, string job) in Known)
+        });
+        WriteList(to, Known, known =>
         {
-            to.Write(member.Value);
-            to.Write(job);
-        }
+            to.Write(known.Member.Value);
+            to.Write(known.Job);
+        });
     }
 }
 
@@ -105,7 +99,7 @@ internal sealed record JobsUnsupported : ReplicaMessage
 
 /// <summary>
 /// Reports and orders have the kind of a <see cref="Time.DatePoll"/>, with a negative round. Earlier releases answer that with their date,
-/// where they would log a new kind as a bad frame and stay silent. Each list in the data is a count of 4 bytes and the elements.
+/// where they would log a new kind as a bad frame and stay silent.
 /// </summary>
 internal static class JobMessages
 {
@@ -115,51 +109,21 @@ internal static class JobMessages
     public static ReplicaMessage? Decode(MessageFields fields) => (fields.Kind, fields.Numbers) switch
     {
         (13, [Report, var incarnation, var revision, var needsTerm, ..]) =>
-            Read(fields.Data, from => new JobReport(incarnation, revision, needsTerm != 0, ReadList(from, ReadState))),
+            Read(fields.Data, from => new JobReport(incarnation, revision, needsTerm != 0, ReadJobs(from))),
         (13, [Orders, var incarnation, var revision, ..]) =>
-            Read(fields.Data, from => new JobOrders(incarnation, revision, ReadList(from, ReadGrant), ReadList(from, ReadKnown))),
+            Read(fields.Data, from => new JobOrders(incarnation, revision, ReadGrants(from), ReadKnown(from))),
         (14, [Report or Orders, ..]) => new JobsUnsupported(),
         _ => null,
     };
 
-    public static byte[] Write(Action<BinaryWriter> write)
-    {
-        using MemoryStream bytes = new();
-        using BinaryWriter to = new(bytes);
-        write(to);
-        return bytes.ToArray();
-    }
+    private static JobState[] ReadJobs(BinaryReader from) =>
+    [
+        .. ReadList(from, () => new JobState(from.ReadString(), from.ReadInt64(), (JobPhase)from.ReadByte(), new Term(from.ReadInt64()))),
+    ];
 
-    private static JobState ReadState(BinaryReader from) =>
-        new(from.ReadString(), from.ReadInt64(), (JobPhase)from.ReadByte(), new Term(from.ReadInt64()));
+    private static JobGrant[] ReadGrants(BinaryReader from) =>
+        [.. ReadList(from, () => new JobGrant(from.ReadString(), from.ReadInt64(), new LogIndex(from.ReadInt64()), from.ReadBoolean()))];
 
-    private static JobGrant ReadGrant(BinaryReader from) =>
-        new(from.ReadString(), from.ReadInt64(), new LogIndex(from.ReadInt64()), from.ReadBoolean());
-
-    private static (NodeId Member, string Job) ReadKnown(BinaryReader from) => (new NodeId(from.ReadUInt32()), from.ReadString());
-
-    private static T[] ReadList<T>(BinaryReader from, Func<BinaryReader, T> read)
-    {
-        List<T> list = [];
-        for (int left = from.ReadInt32(); left > 0; left--)
-        {
-            list.Add(read(from));
-        }
-
-        return [.. list];
-    }
-
-    /// <summary>Null if the data is damaged.</summary>
-    private static ReplicaMessage? Read(ReadOnlyMemory<byte> data, Func<BinaryReader, ReplicaMessage> read)
-    {
-        using BinaryReader from = new(new MemoryStream(data.ToArray()));
-        try
-        {
-            return read(from);
-        }
-        catch (Exception e) when (e is IOException or FormatException or ArgumentException)
-        {
-            return null;
-        }
-    }
+    private static (NodeId Member, string Job)[] ReadKnown(BinaryReader from) =>
+        [.. ReadList(from, () => (new NodeId(from.ReadUInt32()), from.ReadString()))];
 }
