@@ -6,9 +6,10 @@ namespace RaftActors.Features.Versions;
 internal readonly record struct VersionRaise(EntryId Id, UInt128 Seed)
 {
     /// <summary>
-    /// The typed format that the migration runs under. It follows from the seed, because members run a migration before its entry exists.
+    /// The typed format that the migration runs under. For an entry of the log it follows from the seed, because members run a migration
+    /// before its entry exists. A migration without a log, as in a bootstrap, sets it.
     /// </summary>
-    public byte Format => Seed == 0 ? LogRules.OperatorFormat : LogRules.SeededFormat;
+    public byte Format { get; init; } = Seed == 0 ? LogRules.OperatorFormat : LogRules.SeededFormat;
 
     /// <summary>Leaves out the seed, which is a secret.</summary>
     public override string ToString() => Id.ToString();

@@ -51,7 +51,8 @@ internal static class StoreBootstrap
             store.BeginBatch();
 
             // No clock, because every member must get the same state.
-            store.BeginVersionRaise(last, time: 0, isAlone ? new SystemSecrets().Next() : 0);
+            VersionRaise raise = new(last, isAlone ? new SystemSecrets().Next() : 0) { Format = LogRules.CurrentFormat };
+            store.BeginVersionRaise(raise, time: 0);
             machine.OnVersionRaised(0, rules.Version);
             store.EndCommand(keepChanges: true);
             if (!isAlone && store.Queries is IMigrationStore { HasRaiseCalledRandom: true })

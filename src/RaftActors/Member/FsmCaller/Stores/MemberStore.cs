@@ -284,21 +284,15 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         CallEngine((id, time), static (engine, entry) => engine.BeginCommand(entry.id, new DateTimeOffset(entry.time, TimeSpan.Zero)));
     }
 
-    /// <summary>Begins the migration for an entry of the log, under the typed format of that entry.</summary>
+    /// <summary>
+    /// Begins the migration to a new version of the state machine within the open batch, at a replicated time in UTC ticks.
+    /// </summary>
     public void BeginVersionRaise(VersionRaise raise, long time)
     {
         Operated?.UseFormat(raise.Format);
-        BeginVersionRaise(raise.Id, time, raise.Seed);
-    }
-
-    /// <summary>
-    /// Begins the migration to a new version of the state machine within the open batch, with its entry's ID, its replicated time in UTC
-    /// ticks, and its seed.
-    /// </summary>
-    public void BeginVersionRaise(EntryId id, long time, UInt128 seed = default)
-    {
-        Operated?.UseSeed(seed);
-        CallEngine((id, time), static (engine, entry) => engine.BeginVersionRaise(entry.id, new DateTimeOffset(entry.time, TimeSpan.Zero)));
+        Operated?.UseSeed(raise.Seed);
+        DateTimeOffset now = new(time, TimeSpan.Zero);
+        CallEngine((raise.Id, now), static (engine, entry) => engine.BeginVersionRaise(entry.Id, entry.now));
     }
 
     /// <summary>
