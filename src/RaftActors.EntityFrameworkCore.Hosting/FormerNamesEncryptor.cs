@@ -13,10 +13,19 @@ namespace RaftActors.EntityFrameworkCore.Hosting;
 /// the key's ID, the number of purposes in 4 bytes, and each purpose as <see cref="BinaryWriter"/> writes a string.
 /// </remarks>
 /// <param name="inner">The encryptor of a key.</param>
-/// <param name="names">The application's names.</param>
-internal sealed class FormerNamesEncryptor(IAuthenticatedEncryptor inner, IReadOnlyList<string> names) : IAuthenticatedEncryptor
+/// <param name="names">The application's names, from <see cref="Encode"/>.</param>
+internal sealed class FormerNamesEncryptor(IAuthenticatedEncryptor inner, IReadOnlyList<byte[]> names) : IAuthenticatedEncryptor
 {
     private const int PurposesOffset = 24;
+
+    /// <summary>Returns a name as the authenticated data of a payload has it.</summary>
+    public static byte[] Encode(string name)
+    {
+        using MemoryStream bytes = new();
+        using BinaryWriter writer = new(bytes, Encoding.UTF8);
+        writer.Write(name);
+        return bytes.ToArray();
+    }
 
     public byte[] Encrypt(ArraySegment<byte> plaintext, ArraySegment<byte> additionalAuthenticatedData) =>
         inner.Encrypt(plaintext, additionalAuthenticatedData);
@@ -45,24 +54,15 @@ internal sealed class FormerNamesEncryptor(IAuthenticatedEncryptor inner, IReadO
         }
     }
 
-    private static byte[] Encode(string name)
-    {
-        using MemoryStream bytes = new();
-        using BinaryWriter writer = new(bytes, Encoding.UTF8);
-        writer.Write(name);
-        return bytes.ToArray();
-    }
-
     /// <summary>Returns nothing for an application that has chosen its name itself.</summary>
     private IEnumerable<byte[]> WithOtherNames(ArraySegment<byte> data)
     {
-        byte[][] encoded = [.. names.Select(Encode)];
-        if (Array.Find(encoded, name => data.AsSpan(PurposesOffset).StartsWith(name)) is not { } own)
+        if (names.FirstOrDefault(name => data.AsSpan(PurposesOffset).StartsWith(name)) is not { } own)
         {
             yield break;
         }
 
-        foreach (byte[] other in encoded.Where(name => name != own))
+        foreach (byte[] other in names.Where(name => name != own))
         {
             yield return [.. data[..PurposesOffset], .. other, .. data[(PurposesOffset + own.Length)..]];
         }

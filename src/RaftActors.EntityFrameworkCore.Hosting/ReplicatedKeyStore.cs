@@ -41,7 +41,7 @@ internal sealed class ReplicatedKeyStore(IServiceProvider services) : IXmlReposi
     private readonly ConcurrentDictionary<string, XElement?> _known = new(StringComparer.Ordinal);
 
     private volatile KeyEncryption? _encryption;
-    private volatile string[] _names = [];
+    private volatile byte[][] _names = [];
 
     /// <summary>Set by the first use, which waits for a majority.</summary>
     private volatile DatabaseClient? _client;
@@ -64,8 +64,8 @@ internal sealed class ReplicatedKeyStore(IServiceProvider services) : IXmlReposi
     /// <summary>The number of elements that this process has stored.</summary>
     public int OwnWrites => Volatile.Read(ref _ownWrites);
 
-    /// <summary>The application's name and its former ones, as of the last read of the keys.</summary>
-    public IReadOnlyList<string> ApplicationNames => _names;
+    /// <summary>The application's name and its former ones as payloads have them, as of the last read of the keys.</summary>
+    public IReadOnlyList<byte[]> ApplicationNames => _names;
 
     /// <summary>Set when this node has encrypted plain keys. Backups still have those, so new data needs another.</summary>
     public bool NeedsNewKey { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
@@ -109,7 +109,9 @@ internal sealed class ReplicatedKeyStore(IServiceProvider services) : IXmlReposi
 
         // After the keys, because a node adds its keys and its name together.
         List<string> names = database.FormerNames();
-        _names = names.Count > 0 && database.ApplicationName() is { } name ? [.. names.Union([name], StringComparer.Ordinal)] : [];
+        _names = names.Count > 0 && database.ApplicationName() is { } name
+            ? [.. names.Union([name], StringComparer.Ordinal).Select(FormerNamesEncryptor.Encode)]
+            : [];
         return [.. elements.Select(Decrypt).OfType<XElement>()];
     }
 
@@ -312,8 +314,12 @@ internal sealed class ReplicatedKeyStore(IServiceProvider services) : IXmlReposi
         }
 
         using DbTransaction transaction = database.BeginWrite(Founders);
-        bool wasPlain = database.Elements().Exists(KeyEncryption.IsPlain);
-        database.ChangeElements(Change);
+        bool wasPlain = false;
+        database.ChangeElements(element =>
+        {
+            wasPlain |= KeyEncryption.IsPlain(element);
+            return Change(element);
+        });
         transaction.Commit();
         if (wasPlain)
         {
