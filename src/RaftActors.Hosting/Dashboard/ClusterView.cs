@@ -14,9 +14,9 @@ internal sealed partial class ClusterView
     /// <param name="options">What the commands of the diagnosis need to reach them.</param>
     public ClusterView(IReadOnlyList<DashboardNode> nodes, string options = "")
     {
-        NodeAnswer[] answers = [.. nodes.Select(n => n.ToAnswer())];
-        Diagnosis = ClusterDiagnosis.Of(answers, options, DateTimeOffset.UtcNow);
-        HashSet<uint> separate = [.. SeparateNodes(new ClusterFacts(answers))];
+        ClusterFacts facts = new([.. nodes.Select(n => n.Answer)]);
+        Diagnosis = ClusterDiagnosis.From(facts, options, DateTimeOffset.UtcNow);
+        HashSet<uint> separate = [.. SeparateNodes(facts)];
         BackupAgeSeconds = ClusterFacts.BackupAgeOf(nodes.SelectMany(n => n.Reports));
         Dictionary<uint, DashboardNode> byId = nodes.Where(n => n.Id is not null).DistinctBy(n => n.Id).ToDictionary(n => n.Id!.Value);
         HashSet<MemberReport> here = new(nodes.Where(n => n.IsHere).SelectMany(n => n.Reports), ReferenceEqualityComparer.Instance);
@@ -33,7 +33,7 @@ internal sealed partial class ClusterView
             .. byId.Keys.Union(members.Select(m => m.Key)).Order()
                 .Select(id => Summarize(id, byId.GetValueOrDefault(id), separate.Contains(id), [.. members[id]])),
         ];
-        Troubles = [.. nodes.Select(n => n.Trouble).OfType<string>()];
+        Troubles = [.. nodes.Select(n => n.Notice).OfType<string>()];
         ProblemSummary[] problems =
         [
             .. Streams.SelectMany(s => s.Problems.Select(p => (Stream: s, Problem: p))).GroupBy(pair => pair.Problem.Key)
@@ -99,7 +99,7 @@ internal sealed partial class ClusterView
     private static NodeState StateOf(DashboardNode? node, bool isSeparate, DashboardMember[] members) => node switch
     {
         _ when isSeparate => NodeState.SeparateHistory,
-        { Answers: false } => node.Silence.IsRunning() ? NodeState.RunsWithoutAnswering : NodeState.Down,
+        { Answer.Silence: { } silence } => silence.IsRunning() ? NodeState.RunsWithoutAnswering : NodeState.Down,
         { Answers: true } => node.Reports.FirstOrDefault(r => !r.IsTenant && MemberFaults.OfDisk(r) is not null) switch
         {
             null => NodeState.Up,
@@ -118,7 +118,7 @@ internal sealed partial class ClusterView
         NodeState state = StateOf(node, isSeparate, [.. members.Select(m => m.Member)]);
         return new NodeSummary(
             id,
-            node?.Address,
+            node?.Answer.Address,
             node?.IsHere == true,
             state is NodeState.Unknown or NodeState.RunsWithoutAnswering ? null : state == NodeState.Up,
             state.ToString(),

@@ -5,25 +5,22 @@ namespace RaftActors.Hosting.Dashboard;
 
 /// <summary>A node that the page knows of, and what it has said.</summary>
 /// <param name="Id">Null for an address at which no node has answered yet.</param>
-/// <param name="Address">Where it is asked.</param>
-/// <param name="Reports">Its streams.</param>
-/// <param name="Answers">Null before its first answer or timeout.</param>
-internal sealed record DashboardNode(uint? Id, string Address, IReadOnlyList<MemberReport> Reports, bool? Answers)
+/// <param name="Answer">Its latest answer.</param>
+internal sealed record DashboardNode(uint? Id, NodeAnswer Answer)
 {
     /// <summary>The node that serves the page.</summary>
     public bool IsHere { get; init; }
 
-    /// <summary>Why there is nothing, or not everything, from it, as a sentence.</summary>
-    public string? Trouble { get; init; }
+    /// <summary>What the page says about a missing or incomplete answer, as a sentence; null for nothing.</summary>
+    public string? Notice { get; init; }
 
-    /// <summary>Why it does not answer. Meaningful only while <see cref="Answers"/> is false.</summary>
-    public Silence Silence { get; init; }
+    public IReadOnlyList<MemberReport> Reports => Answer.Reports;
 
-    /// <summary>The same for the diagnosis.</summary>
-    public NodeAnswer ToAnswer() => Answers switch
+    /// <summary>Null before its first answer or timeout, and if its answer cannot be read.</summary>
+    public bool? Answers => Answer switch
     {
-        true => new NodeAnswer(Address, Reports),
-        false => new NodeAnswer(Address, [], Trouble) { Silence = Silence },
-        null => new NodeAnswer(Address, Reports, Trouble ?? "has not answered yet"),
+        { IsSilent: true } => false,
+        { Trouble: null } => true,
+        _ => null,
     };
 }

@@ -30,10 +30,12 @@ internal sealed class OtherMembers(ActorSystem system)
 
         await Task.WhenAny(Task.WhenAll(_nodes.Values.Select(n => n.Asking)), Task.Delay(UsualAnswerTime, cancellationToken))
             .ConfigureAwait(false);
-        return peers.Select(p => (_nodes[p.Address].Latest ?? new(null, p.Address, [], null)) with { Id = p.Id.Value });
+        return peers.Select(p => (_nodes[p.Address].Latest ?? Unheard(p.Address)) with { Id = p.Id.Value });
     }
 
     public void Forget() => _nodes = [];
+
+    private static DashboardNode Unheard(string address) => new(null, new NodeAnswer(address, [], "has not answered yet"));
 
     private async Task AskAsync(string address, Node node, CancellationToken cancellationToken)
     {
@@ -41,17 +43,12 @@ internal sealed class OtherMembers(ActorSystem system)
         {
             IReadOnlyList<string> lines =
                 await _admin.Channel.ProbeAsync(address, system.Name, Timeout, cancellationToken).ConfigureAwait(false);
-            node.Latest = new DashboardNode(null, address, MemberReport.ReadAll(lines), Answers: true);
+            node.Latest = new DashboardNode(null, new NodeAnswer(address, MemberReport.ReadAll(lines)));
         }
         catch (NodeUnreachableException e)
         {
-            node.Latest = new DashboardNode(null, address, [], Answers: false)
-            {
-                Silence = e.Silence,
-
-                // The node's card says enough about one that is down.
-                Trouble = e.Silence.IsRunning() ? e.Message : null,
-            };
+            // The node's card says enough about one that is down.
+            node.Latest = new DashboardNode(null, NodeAnswer.Of(address, e)) { Notice = e.Silence.IsRunning() ? e.Message : null };
         }
     }
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Hosting.Dashboard;
@@ -24,7 +25,7 @@ internal static class OwnStreams
         group status by status.Node into node
         let address = node.Select(s => s.Membership.Find(s.Node)?.Address).FirstOrDefault(a => a is not null)
         let reports = node.Select(status => NodeReports.Of(status, streams))
-        select new DashboardNode(node.Key.Value, address ?? "", [.. reports], Answers: true) { IsHere = true };
+        select new DashboardNode(node.Key.Value, new NodeAnswer(address ?? "", [.. reports])) { IsHere = true };
 
     private static async Task WatchAsync(DashboardFeed feed, RaftStreams streams, OtherMembers others, CancellationToken stopping)
     {

@@ -55,11 +55,9 @@ internal static class ClusterPage
             ids[answer.Address] = first.NodeId;
         }
 
-        bool? answers = answer.IsSilent ? false : answer.Trouble is null ? true : null;
-        return new DashboardNode(ids.TryGetValue(answer.Address, out uint id) ? id : null, answer.Address, answer.Reports, answers)
+        return new DashboardNode(ids.TryGetValue(answer.Address, out uint id) ? id : null, answer)
         {
-            Silence = answer.Silence ?? default,
-            Trouble = answer.IsSilent || answer.Trouble is null ? answer.Trouble : $"{answer.Address} {answer.Trouble}",
+            Notice = answer.IsSilent || answer.Trouble is null ? answer.Trouble : $"{answer.Address} {answer.Trouble}",
         };
     }
 

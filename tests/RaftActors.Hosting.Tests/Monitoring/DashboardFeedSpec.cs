@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Hosting.Tests.Monitoring;
 
@@ -55,7 +56,7 @@ public sealed class DashboardFeedSpec
         MemberReport removed = Report(1, 4) with { Term = 0, Health = "removed" };
 
         JsonNode state = await ReadAsync(
-            new([new(1, "a", [lone], true), new(2, "b", [], false), new(3, "c", [], false), new(4, "d", [removed], true)]));
+            new([new(1, new("a", [lone])), new(2, Silent("b")), new(3, Silent("c")), new(4, new("d", [removed]))]));
 
         Assert.Equal(["t/1", "t/1 on node 4"], state["streams"]!.AsArray().Select(s => (string?)s!["name"]));
         Assert.Equal("Unavailable", (string?)state["streams"]![0]!["condition"]);
@@ -90,18 +91,19 @@ public sealed class DashboardFeedSpec
         return JsonNode.Parse(await feed.ReadAsync(TableQuery.Of(request.Query), default).FirstAsync())!;
     }
 
-    private static ClusterView Cluster(int streams, uint down = 0, int failed = 0) => new(
-    [
-        .. new uint[] { 1, 2, 3 }.Select(node => new DashboardNode(
-            node,
-            $"host{node}:4251",
-            [
-                .. Enumerable.Range(1, node == down ? 0 : streams).Select(id => id == failed && node == 2
-                    ? Report(id, node) with { Health = "failed", HealthReason = "the disk is full" }
-                    : Report(id, node)),
-            ],
-            node != down)),
-    ]);
+    private static ClusterView Cluster(int streams, uint down = 0, int failed = 0)
+    {
+        return new ClusterView([.. new uint[] { 1, 2, 3 }.Select(node => new DashboardNode(node, AnswerOf(node)))]);
+
+        NodeAnswer AnswerOf(uint node) => node == down
+            ? Silent($"host{node}:4251")
+            : new($"host{node}:4251", [.. Enumerable.Range(1, streams).Select(id => ReportOf(id, node))]);
+
+        MemberReport ReportOf(int id, uint node) =>
+            id == failed && node == 2 ? Report(id, node) with { Health = "failed", HealthReason = "the disk is full" } : Report(id, node);
+    }
+
+    private static NodeAnswer Silent(string address) => new(address, []) { Silence = default(Silence) };
 
     private static MemberReport Report(int stream, uint node) => new()
     {

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Hosting.Dashboard;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Tests.Shared;
 
@@ -15,7 +16,8 @@ internal static class OwnDashboard
         OtherMembers members = new(system);
         DashboardNode[] others = await Poll.UntilAsync(
             async () => (await members.RefreshAsync(own, default)).ToArray(), nodes => nodes.All(node => node.Answers is not null));
-        DashboardNode here = new(streams.NodeId.Value, "here", [.. own.Select(s => NodeReports.Of(s, streams))], true) { IsHere = true };
+        NodeAnswer answer = new("here", [.. own.Select(s => NodeReports.Of(s, streams))]);
+        DashboardNode here = new(streams.NodeId.Value, answer) { IsHere = true };
         return new ClusterView([here, .. others]);
     }
 }

@@ -47,16 +47,20 @@ internal sealed class ClusterDiagnosis
     /// <param name="options">What every command needs to reach the nodes, such as <c> --config FILE</c>.</param>
     /// <param name="now">The date.</param>
     /// <param name="isOfOneStream">The answers have only one of the nodes' streams.</param>
-    public static Diagnosis? Of(IReadOnlyList<NodeAnswer> answers, string options, DateTimeOffset now, bool isOfOneStream = false)
+    public static Diagnosis? Of(IReadOnlyList<NodeAnswer> answers, string options, DateTimeOffset now, bool isOfOneStream = false) =>
+        From(new ClusterFacts(answers), options, now, isOfOneStream);
+
+    /// <summary>The same as <see cref="Of"/>, for a caller that has the facts already.</summary>
+    public static Diagnosis? From(ClusterFacts facts, string options, DateTimeOffset now, bool isOfOneStream = false)
     {
-        ClusterDiagnosis cluster = new(new ClusterFacts(answers), options, now);
-        if (cluster._facts.All is [])
+        ClusterDiagnosis cluster = new(facts, options, now);
+        if (facts.All is [])
         {
             return null;
         }
 
         // One stream does not show enough for advice, and neither does an answer that is still awaited, or cannot be read.
-        bool isPartial = isOfOneStream || answers.Any(static answer => answer is { Trouble: not null, IsSilent: false });
+        bool isPartial = isOfOneStream || facts.IsIncomplete;
         return isPartial ? cluster.WithoutAdvice(isOfOneStream) : cluster.RunningButSilent() ?? cluster.Advise();
     }
 

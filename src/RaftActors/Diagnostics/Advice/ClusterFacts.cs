@@ -24,6 +24,7 @@ internal sealed class ClusterFacts
         Streams = [.. All.GroupBy(static report => report.StreamId).Select(static members => members.ToArray())];
         Answering = [.. All.Select(static report => report.NodeId).Distinct().Order()];
         Unanswered = [.. answers.Where(static answer => answer.IsSilent)];
+        IsIncomplete = answers.Any(static answer => answer is { Trouble: not null, IsSilent: false });
         uint[] others = [.. Streams.SelectMany(members => ViewOf(members).Membership.All).Except(Answering).Order()];
 
         // Earlier releases report no addresses, and the operator may use other names. Then the number of answers tells.
@@ -58,6 +59,9 @@ internal sealed class ClusterFacts
 
     /// <summary>The addresses that were asked in vain, whether or not they are those of members.</summary>
     public NodeAnswer[] Unanswered { get; }
+
+    /// <summary>True if an answer is still awaited, or cannot be read.</summary>
+    public bool IsIncomplete { get; }
 
     /// <summary>The members of the first declared stream that has separate histories, by history. Empty if no stream has.</summary>
     public MemberReport[][] Histories { get; }
