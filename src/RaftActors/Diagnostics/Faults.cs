@@ -2,7 +2,7 @@ namespace RaftActors.Internal.Diagnostics;
 
 /// <summary>
 /// The codes with which a member tells the diagnosis what is wrong with it. A status has their names in kebab case, so a name must never
-/// change; the numbers are not sent. To add one, report it in <c>FaultCheck</c>, and give <c>ClusterDiagnosis</c> a rule for it.
+/// change; the numbers are not sent. To add one, report it in <c>MemberHealth</c>, and give <c>ClusterDiagnosis</c> a rule for it.
 /// A problem whose reason already says all that an operator needs takes no code.
 /// </summary>
 [Flags]

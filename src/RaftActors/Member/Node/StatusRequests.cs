@@ -26,8 +26,6 @@ internal sealed class StatusRequests(
 {
     private static readonly TimeSpan EndlessQuery = TimeSpan.FromSeconds(30);
 
-    private readonly FaultCheck _faults = new(node, applying, health);
-
     /// <summary>Unlike a command, a query does not come back after a restart. But one tenant is no reason to stop all the others.</summary>
     private bool NeedsRestart => node.Link.Definition.IsDeclared
         && node.Link.CurrentCall is { Kind: MachineCallKind.Query } query && query.Duration >= EndlessQuery && !deadlines.AwaitsQuery;
@@ -36,7 +34,8 @@ internal sealed class StatusRequests(
     {
         RaftCore core = node.Core;
         health.Review();
-        (StreamHealth state, string? why) = health.Read();
+        HealthFinding found = health.Read();
+        (StreamHealth state, string? why) = found;
         var peers = core.Peers.Select(p => new StreamPeerStatus(p.Id, p.Match, p.Next, p.State.ToString(), channels.IsReachable(p.Id)));
         request.SoFar = new StreamStatus
         {
@@ -66,8 +65,8 @@ internal sealed class StatusRequests(
             Peers = [.. peers],
             Health = state,
             HealthReason = why,
-            Faults = _faults.FaultsOf(state),
-            StoppedAt = _faults.StoppedAt(state),
+            Faults = found.Faults,
+            StoppedAt = StoppedAt(state),
             Entries = EntryCounter.Of(core),
             NeedsRestart = state == StreamHealth.Stalled && NeedsRestart,
             AwaitsRollout = node.Link.Status.AwaitsRollout
@@ -100,4 +99,12 @@ internal sealed class StatusRequests(
             children.StateMachine.Tell(new CompleteStatus(request));
         }
     }
+
+    /// <inheritdoc cref="StreamStatus.StoppedAt"/>
+    private LogIndex? StoppedAt(StreamHealth state) => state switch
+    {
+        StreamHealth.Failed => applying.Suspect,
+        StreamHealth.Stalled => node.Link.CurrentCall?.HungEntry,
+        _ => null,
+    };
 }

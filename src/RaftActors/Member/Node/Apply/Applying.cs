@@ -1,3 +1,4 @@
+using RaftActors.Features.Comparison;
 using RaftActors.Features.Migrations;
 using RaftActors.Internal.Members.FsmCaller;
 
@@ -54,10 +55,16 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     public string? WhyDivergedAtStart { get; set; }
 
     /// <summary>
-    /// Describes how the members' states differ if no majority agrees on one; null otherwise. The member's health reports it, and a setting
-    /// can make the member refuse writes meanwhile.
+    /// The latest word on a dispute about the state, which the member's health reports: no majority agrees on one, or the same code is
+    /// known to replay this member's log differently. Null before the first.
     /// </summary>
-    public string? Dispute { get; set; }
+    public ShowDispute? Dispute { get; set; }
+
+    /// <summary>
+    /// Describes how the members' states differ if no majority agrees on one; null otherwise. A setting can make the member refuse writes
+    /// meanwhile.
+    /// </summary>
+    public string? WhyNoMajority => Dispute is { LacksMajority: true } ? Dispute.Reason : null;
 
     /// <summary>
     /// Set while a state that was replayed after a restart has not been checked yet; the text says so. Until then the member is not ready,

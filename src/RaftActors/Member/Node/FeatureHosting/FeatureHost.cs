@@ -96,7 +96,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         node.Now,
         environment.Clock.Date.UtcTicks,
         IsReadOnly: node.Link.Status.IsReadOnly || node.Link.Gate.IsStopping || node.Core is { LacksDiskSpace: true }
-            || (ports.Applying.Dispute is not null && node.Link.Settings.ReadOnlyWhenDisputed),
+            || (ports.Applying.WhyNoMajority is not null && node.Link.Settings.ReadOnlyWhenDisputed),
         IsOnDisk: node.Link.Status.IsOnDisk);
 
     /// <summary>
@@ -392,8 +392,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                 ReplicaLogLines.Diverged(node.Log, node.Link.Id, node.Link.Self, doubt.Reason);
                 break;
             case ShowDispute dispute:
-                ports.Applying.Dispute = dispute.LacksMajority ? dispute.Reason : null;
-                ports.Health.WhyNotRepeatable = dispute.LacksMajority ? null : dispute.Reason;
+                ports.Applying.Dispute = dispute;
                 break;
             case ShowUncompared uncompared:
                 ports.Applying.WhyUncompared = uncompared.Reason;

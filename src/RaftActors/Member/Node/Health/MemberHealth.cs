@@ -1,11 +1,11 @@
 using RaftActors.Features.Timers;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.Journaling;
 using RaftActors.Internal.Members.Replicator;
-using Finding = (RaftActors.StreamHealth Health, string? Why);
 
 namespace RaftActors.Internal.Members.Node.Health;
 
@@ -13,7 +13,7 @@ namespace RaftActors.Internal.Members.Node.Health;
 internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk, MemberProgress progress, LocalCatalogs catalogs)
 {
     /// <summary>The first that holds is reported, so those under which the member still <see cref="Serves"/> come last.</summary>
-    private static readonly Func<MemberHealth, Finding?>[] Conditions =
+    private static readonly Func<MemberHealth, HealthFinding?>[] Conditions =
     [
         member => member.StoppedApplying(),
         member => member.Removed(),
@@ -62,9 +62,6 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     /// <summary>Knows which timers have thrown. Null until the node has started.</summary>
     public TimerRetries? Timers { get; set; }
 
-    /// <summary>Set while the same code is known to replay this member's log differently. That stops neither reads nor writes.</summary>
-    public string? WhyNotRepeatable { get; set; }
-
     /// <summary>It has a leader, and applies what that has committed.</summary>
     public bool IsUpToDate => !node.Core.Leader.IsNone && _hasCaughtUp && !IsFarBehind && !HasStoppedApplying && HasJoinedLeader;
 
@@ -88,19 +85,19 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private bool HasStarted => _hasCaughtUp && !IsFarBehind && (node.Core.Role != Role.Leader || node.Core.IsReady)
         && !(node.Link.Definition.IsCatalog && catalogs.Named(node.Link.Definition.Name)?.WhyNotReady() is not null);
 
-    public Finding Read()
+    public HealthFinding Read()
     {
-        foreach (Func<MemberHealth, Finding?> condition in Conditions)
+        foreach (Func<MemberHealth, HealthFinding?> condition in Conditions)
         {
             if (condition(this) is { } found)
             {
                 // Another warning must not hide that the node is no production.
-                Finding? mark = found.Health == StreamHealth.Degraded ? InCopy() : null;
-                return mark is null ? found : (found.Health, $"{found.Why}. Also, {mark.Value.Why}");
+                HealthFinding? mark = found.Health == StreamHealth.Degraded ? InCopy() : null;
+                return mark is null ? found : found with { Why = $"{found.Why}. Also, {mark.Value.Why}" };
             }
         }
 
-        return InCopy() ?? (StreamHealth.Healthy, null);
+        return InCopy() ?? new(StreamHealth.Healthy, null);
     }
 
     /// <summary>
@@ -240,27 +237,40 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
                 && core.TermAt(core.AppliedIndex) == core.Term);
     }
 
-    private Finding? StoppedApplying() => applying.Failure is { } why ? (applying.FailureHealth, why) : null;
+    private HealthFinding? StoppedApplying()
+    {
+        if (applying.Failure is not { } why)
+        {
+            return null;
+        }
 
-    private Finding? Removed() =>
-        node.Core is { IsRemoved: true, HasLostJournal: false } && WhyItLacksEntries is { } why ? (StreamHealth.Removed, why) : null;
+        Faults faults = applying.FailureHealth == StreamHealth.Failed ? Faults.StateMachineFailed | node.Link.Gate.Fault : Faults.None;
+        return new(applying.FailureHealth, why) { Faults = faults };
+    }
 
-    private Finding? LacksEntries()
+    private HealthFinding? Removed() =>
+        node.Core is { IsRemoved: true, HasLostJournal: false } && WhyItLacksEntries is { } why ? new(StreamHealth.Removed, why) : null;
+
+    private HealthFinding? LacksEntries()
     {
         if (WhyItLacksEntries is not { } why)
         {
             return null;
         }
 
-        return (StreamHealth.Failed, MembershipText.WhyItMayNeedRestore(node.Core, node.Link) is { } more ? $"{why}. Also, {more}" : why);
+        string? restore = MembershipText.WhyItMayNeedRestore(node.Core, node.Link);
+        return new(StreamHealth.Failed, restore is null ? why : $"{why}. Also, {restore}")
+        {
+            Faults = FaultCodes.OfLog(node) | FaultCodes.OfEmptyLog(node),
+        };
     }
 
-    private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
+    private HealthFinding? Stalled() => progress.WhyStalled is { } why ? new(StreamHealth.Stalled, why) : null;
 
-    private Finding? Degraded() =>
+    private HealthFinding? Degraded() =>
         (applying.Migration?.Describe(node.Now) ?? LongWork() ?? Shortage() ?? node.Core.HealingStatus ?? progress.WhyDegraded
             ?? node.Link.Status.HeldMigration ?? node.Link.ClientWarning ?? Warnings()) is { } why
-            ? (StreamHealth.Degraded, why)
+            ? new(StreamHealth.Degraded, why)
             : null;
 
     // All members apply it at once. If they were unready for that, the whole service would be gone.
@@ -270,62 +280,80 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private string? Shortage() => !node.Link.Definition.IsDeclared ? null
         : node.Link.Resources.WhyDiskFull ?? (node.Link.Definition.IsCatalog ? node.Link.Resources.WhyFilesLow : null);
 
-    private Finding? NoLeader() => node.Core.Leader.IsNone
-        ? (StreamHealth.NoLeader, WithQuarantines(WithConflicts(WithBackups(MembershipText.WhyNoLeader(node.Core, node.Link)))))
-        : null;
+    private HealthFinding? NoLeader()
+    {
+        if (!node.Core.Leader.IsNone)
+        {
+            return null;
+        }
 
-    private Finding? DiskPreventsCatchingUp() => !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow) : null;
+        string why = MembershipText.WhyNoLeader(node.Core, node.Link);
+        Faults faults = FaultCodes.OfFounding(node) | FaultCodes.OfEmptyLog(node);
+        if (node.Core.LastEntry.Index < node.Core.Options.KnownCommitted)
+        {
+            why = $"{why}; this member {MemberFaults.BehindBackups}, up to index {node.Core.Options.KnownCommitted}";
+            faults |= Faults.BehindBackups;
+        }
+
+        return new(StreamHealth.NoLeader, WithQuarantines(WithConflicts(why))) { Faults = faults };
+    }
+
+    private HealthFinding? DiskPreventsCatchingUp() => !_hasCaughtUp && disk.IsSilent ? new(StreamHealth.SlowDisk, disk.WhySlow) : null;
 
     // If it were ready, a rollout would stop one of the remaining voters.
-    private Finding? AwaitsVote() => node.Core.Membership.Healing is { Kind: not MemberKind.Learner } member && member.Id == node.Link.Self
-        ? (StreamHealth.CatchingUp, "this member lost its data and is being healed: it waits for the leader to give its vote back")
-        : null;
+    private HealthFinding? AwaitsVote() =>
+        node.Core.Membership.Healing is { Kind: not MemberKind.Learner } member && member.Id == node.Link.Self
+            ? new(StreamHealth.CatchingUp, "this member lost its data and is being healed: it waits for the leader to give its vote back")
+            : null;
 
-    private Finding? CatchingUp()
+    private HealthFinding? CatchingUp()
     {
         bool isBehind = IsFarBehind || (!_hasCaughtUp && !IsBrieflyReceiving);
         string? why = isBehind ? WhyBehind() : applying.WhyUnchecked;
-        return why is null ? null : (StreamHealth.CatchingUp, why);
+        return why is null ? null : new(StreamHealth.CatchingUp, why);
     }
 
-    private Finding? Uncompared() => applying.WhyUncompared is { } why ? (StreamHealth.Degraded, why) : null;
+    private HealthFinding? Uncompared() => applying.WhyUncompared is { } why ? new(StreamHealth.Degraded, why) : null;
 
-    private Finding? NotBackedUp() =>
-        node.Link.Definition.IsDeclared && node.Link.Resources.Backups?.Invoke().Problem is { } why ? (StreamHealth.Degraded, why) : null;
+    private HealthFinding? NotBackedUp() =>
+        node.Link.Definition.IsDeclared && node.Link.Resources.Backups?.Invoke().Problem is { } why
+            ? new(StreamHealth.Degraded, why)
+            : null;
 
-    private Finding? RestoredWithOtherSqlite() => node.Link.Status.RestoreWarning is { } why ? (StreamHealth.Degraded, why) : null;
+    private HealthFinding? RestoredWithOtherSqlite() => node.Link.Status.RestoreWarning is { } why ? new(StreamHealth.Degraded, why) : null;
 
     // It comes last, because it may last until the next deployment and must hide no other warning.
-    private Finding? FailedTimers() => Timers?.WhyFailed is { } why ? (StreamHealth.Degraded, why) : null;
+    private HealthFinding? FailedTimers() => Timers?.WhyFailed is { } why ? new(StreamHealth.Degraded, why) : null;
 
-    private Finding? InCopy() => node.Link.Definition switch
+    private HealthFinding? InCopy() => node.Link.Definition switch
     {
-        { IsInCopy: true, IsDeclared: true } => (StreamHealth.Degraded, CopyMarker.Reason),
-        { IsInRehearsal: true, IsDeclared: true } stream => (StreamHealth.Degraded, CopyMarker.RehearsalReason(stream.RunsNoJobs)),
+        { IsInCopy: true, IsDeclared: true } => new(StreamHealth.Degraded, CopyMarker.Reason),
+        { IsInRehearsal: true, IsDeclared: true } stream => new(StreamHealth.Degraded, CopyMarker.RehearsalReason(stream.RunsNoJobs)),
         _ => null,
     };
 
-    private Finding? SlowDisk() => disk.WhySlow is { } why ? (StreamHealth.SlowDisk, why) : null;
+    private HealthFinding? SlowDisk() => disk.WhySlow is { } why ? new(StreamHealth.SlowDisk, why) : null;
 
-    private Finding? ConflictingHistory() => node.Core.DescribeConflicts(node.Now) is { } why ? (StreamHealth.Conflict, why) : null;
+    private HealthFinding? ConflictingHistory() =>
+        node.Core.DescribeConflicts(node.Now) is { } why ? new(StreamHealth.Conflict, why) : null;
 
-    private Finding? DoubtfulState()
+    private HealthFinding? DoubtfulState()
     {
-        if (applying.Dispute is { } dispute && node.Link.Settings.ReadOnlyWhenDisputed)
+        if (applying.WhyNoMajority is { } dispute && node.Link.Settings.ReadOnlyWhenDisputed)
         {
-            return (StreamHealth.Disputed, $"the stream takes no writes, because {dispute}");
+            return new(StreamHealth.Disputed, $"the stream takes no writes, because {dispute}");
         }
 
-        if ((applying.Dispute ?? WhyNotRepeatable) is { } why)
+        if (applying.Dispute?.Reason is { } why)
         {
-            return (StreamHealth.Disputed, why);
+            return new(StreamHealth.Disputed, why);
         }
 
-        return applying.SnapshotMismatch is { } mismatch ? (StreamHealth.SnapshotMismatch, mismatch) : null;
+        return applying.SnapshotMismatch is { } mismatch ? new(StreamHealth.SnapshotMismatch, mismatch) : null;
     }
 
-    private Finding? UnreadableStorage() => node.Core.Fitness == Fitness.Impaired
-        ? (StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")
+    private HealthFinding? UnreadableStorage() => node.Core.Fitness == Fitness.Impaired
+        ? new(StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")
         : null;
 
     private string WhyBehind() =>
@@ -333,10 +361,6 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         : _leaderHad > node.Core.AppliedIndex
             ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
         : $"this member has applied {node.Core.AppliedIndex} since it started, and its log ends at index {node.Core.LastEntry.Index}";
-
-    private string WithBackups(string reason) => node.Core.LastEntry.Index < node.Core.Options.KnownCommitted
-        ? $"{reason}; this member {MemberFaults.BehindBackups}, up to index {node.Core.Options.KnownCommitted}"
-        : reason;
 
     private string WithQuarantines(string reason) =>
         node.Link.Quarantines?.Explain(reason, node.Core.Membership.Members.Select(member => member.Address)) ?? reason;

@@ -406,7 +406,7 @@ internal sealed class Proposals(
             return ReadOnlyAnswer;
         }
 
-        if (applying.Dispute is { } dispute && node.Link.Settings.ReadOnlyWhenDisputed && !IsAllowedReadOnly(proposal))
+        if (applying.WhyNoMajority is { } dispute && node.Link.Settings.ReadOnlyWhenDisputed && !IsAllowedReadOnly(proposal))
         {
             return new ProposalRefused(RefusalCode.ReadOnly, $"the stream takes no writes, because {dispute}");
         }
