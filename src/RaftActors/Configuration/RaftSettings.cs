@@ -103,7 +103,8 @@ public sealed class RaftSettings
             SnapshotPlugin = LogStores.SnapshotsOf(config);
         }
 
-        AllowRepairingReplayFilter = journal.Switch("allow-repairing-replay-filter");
+        // The log's actor reads this key itself, because it also runs without these settings. A bad value has to fail the start.
+        _ = journal.Switch("allow-repairing-replay-filter");
 
         Remoting = new RemotingSettings(merged.GetConfig("remoting"), $"{Root}.remoting");
         Remoting.CheckFits(StreamDefaults, $"{Root}.stream-defaults");
@@ -145,9 +146,6 @@ public sealed class RaftSettings
 
     /// <summary><c>journal.snapshot-plugin</c>, likewise.</summary>
     public string SnapshotPlugin { get; }
-
-    /// <summary><c>journal.allow-repairing-replay-filter</c>.</summary>
-    public bool AllowRepairingReplayFilter { get; }
 
     /// <summary><c>remoting</c>.</summary>
     public RemotingSettings Remoting { get; }

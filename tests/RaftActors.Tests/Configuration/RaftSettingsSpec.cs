@@ -1,6 +1,7 @@
 using System.Reflection;
 using Akka.Configuration;
 using RaftActors.Configuration;
+using RaftActors.Internal.Members.Log;
 
 namespace RaftActors.Tests.Configuration;
 
@@ -20,7 +21,7 @@ public sealed class RaftSettingsSpec
         Assert.False(settings.PublishCommits);
         Assert.Equal(("raft-actors.journal.wal", "raft-actors.snapshot-store.file"), (settings.JournalPlugin, settings.SnapshotPlugin));
         Assert.Equal((true, true), (stream.WaitForAllFounders, stream.HealEmptyDisks));
-        Assert.False(settings.AllowRepairingReplayFilter);
+        Assert.True(JournalAccesses.Plain(RaftSettings.Reference(), settings.JournalPlugin).ChecksWriters);
         Assert.Equal(TimeSpan.FromSeconds(1), stream.ElectionTimeoutMin);
         Assert.Equal(TimeSpan.FromSeconds(2), stream.ElectionTimeoutMax);
         Assert.Equal(TimeSpan.FromMilliseconds(100), stream.HeartbeatInterval);
