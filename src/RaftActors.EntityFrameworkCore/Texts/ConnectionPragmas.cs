@@ -19,6 +19,17 @@ internal sealed class ConnectionPragmas(ReplicatedConnection connection)
         ["short_column_names"] = (true, "SQLite has deprecated it"),
     };
 
+    /// <summary>The pragmas that show or set the connection's own state.</summary>
+    private static readonly Dictionary<string, Func<ConnectionPragmas, Pragma, StepResult>> OfState = new(StringComparer.Ordinal)
+    {
+        ["foreign_keys"] = static (own, pragma) => own.SwitchForeignKeys(pragma),
+        ["defer_foreign_keys"] = static (own, pragma) => own.Switch(pragma, SqlOptions.DefersForeignKeys),
+        ["legacy_alter_table"] = static (own, pragma) => own.Switch(pragma, SqlOptions.LegacyAlter),
+        ["recursive_triggers"] = static (own, pragma) => own.Switch(pragma, SqlOptions.RecursiveTriggers),
+        ["query_only"] = static (own, pragma) => Switch(pragma, own.State.IsQueryOnly, isOn => own.State.IsQueryOnly = isOn),
+        ["database_list"] = static (own, _) => own.ListDatabases(),
+    };
+
     private readonly Dictionary<string, object> _tuning = new(StringComparer.Ordinal);
 
     private ClientState State => connection.ClientState;
@@ -27,9 +38,8 @@ internal sealed class ConnectionPragmas(ReplicatedConnection connection)
     public static bool MayFail(Pragma pragma) => pragma.Name is "data_version" or "schema_version" || Fixed.ContainsKey(pragma.Name);
 
     /// <summary>Without a value, it returns one row.</summary>
-    public static bool Answers(string name) => Fixed.ContainsKey(name) || TuningPragma.All.ContainsKey(name) || name
-        is "foreign_keys" or "defer_foreign_keys" or "legacy_alter_table" or "recursive_triggers" or "query_only" or "database_list"
-        or "data_version";
+    public static bool Answers(string name) =>
+        OfState.ContainsKey(name) || Fixed.ContainsKey(name) || TuningPragma.All.ContainsKey(name) || name == "data_version";
 
     public async ValueTask<StepResult> RunAsync(Pragma pragma, CallContext call)
     {
@@ -70,24 +80,23 @@ internal sealed class ConnectionPragmas(ReplicatedConnection connection)
 
     private StepResult Run(Pragma pragma) => pragma.Name switch
     {
-        "foreign_keys" => Switch(pragma, !State.Options.HasFlag(SqlOptions.IgnoresForeignKeys), connection.Transactions.EnforceForeignKeys),
-        "defer_foreign_keys" => Switch(pragma, SqlOptions.DefersForeignKeys),
-        "legacy_alter_table" => Switch(pragma, SqlOptions.LegacyAlter),
-        "recursive_triggers" => Switch(pragma, SqlOptions.RecursiveTriggers),
-        "query_only" => Switch(pragma, State.IsQueryOnly, isOn => State.IsQueryOnly = isOn),
+        var name when OfState.TryGetValue(name, out Func<ConnectionPragmas, Pragma, StepResult>? run) => run(this, pragma),
         "case_sensitive_like" => SetCaseSensitiveLike(pragma),
 
         var name when Fixed.TryGetValue(name, out (bool IsOn, string Why) rule) => KeepDefault(pragma, rule.IsOn, rule.Why),
         "schema_version" => throw Refusal(pragma, "each member counts for itself. Use user_version"),
-
-        // The path of the replica is not shown, because what is written to it directly is not replicated.
-        "database_list" => StepResult.OfRow(["seq", "name", "file"], [0L, "main", connection.DataSource]),
         "wal_checkpoint" => StepResult.OfRow(["busy", "log", "checkpointed"], [0L, 0L, 0L]),
         var name when TuningPragma.All.TryGetValue(name, out TuningPragma? tuning) => Tune(pragma, tuning),
 
         // The others set the file's format or tidy it, which each member does by itself. And SQLite ignores a name that it does not know.
         _ => StepResult.Unchanged,
     };
+
+    // The path of the replica is not shown, because what is written to it directly is not replicated.
+    private StepResult ListDatabases() => StepResult.OfRow(["seq", "name", "file"], [0L, "main", connection.DataSource]);
+
+    private StepResult SwitchForeignKeys(Pragma pragma) =>
+        Switch(pragma, !State.Options.HasFlag(SqlOptions.IgnoresForeignKeys), connection.Transactions.EnforceForeignKeys);
 
     private StepResult Switch(Pragma pragma, SqlOptions option) =>
         Switch(pragma, State.Options.HasFlag(option), isOn => State.SetOption(option, isOn));

@@ -18,9 +18,6 @@ internal sealed unsafe class CommandFunctions
     private const int Utf8Innocuous = 1 | 0x200000;
     private const int MaxBlobBytes = 1_000_000_000;
 
-    private static readonly string[] OfTheLibrary =
-        ["sqlite_version", "sqlite_source_id", "sqlite_compileoption_get", "sqlite_compileoption_used", "fts5_source_id", "fts3_tokenizer"];
-
     private readonly Database _db;
     private readonly RandomSequence _random = new();
     private readonly SystemSecrets _secrets = new();
@@ -38,18 +35,21 @@ internal sealed unsafe class CommandFunctions
         Replace("randomblob", 1, &RandomBlob);
         Replace("changes", 0, &Changes);
         Replace("total_changes", 0, &TotalChanges);
-        foreach (string name in OfTheLibrary)
+        ReplaceOfLibrary("sqlite_version", 0, &Version);
+        ReplaceOfLibrary("sqlite_source_id", 0, &SourceId);
+        ReplaceOfLibrary("sqlite_compileoption_get", 1, &CompileOption);
+        ReplaceOfLibrary("sqlite_compileoption_used", 1, &HasCompileOption);
+        ReplaceOfLibrary("fts5_source_id", 0, &Refuse);
+        ReplaceOfLibrary("fts3_tokenizer", 1, &Refuse);
+
+        // A function that describes the library is refused with any other number of arguments.
+        void ReplaceOfLibrary(string name, int arguments, delegate* unmanaged[Cdecl]<nint, int, nint*, void> call)
         {
-            for (int arguments = 0; arguments <= 2; arguments++)
+            for (int count = 0; count <= 2; count++)
             {
-                Replace(name, arguments, &Refuse);
+                Replace(name, count, count == arguments ? call : &Refuse);
             }
         }
-
-        Replace("sqlite_version", 0, &Version);
-        Replace("sqlite_source_id", 0, &SourceId);
-        Replace("sqlite_compileoption_get", 1, &CompileOption);
-        Replace("sqlite_compileoption_used", 1, &HasCompileOption);
 
         void Replace(string name, int arguments, delegate* unmanaged[Cdecl]<nint, int, nint*, void> call)
         {
