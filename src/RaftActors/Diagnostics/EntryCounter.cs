@@ -12,17 +12,12 @@ internal sealed record EntryCounter(LogIndex Base, LogIndex Last, (LogIndex Firs
     /// <summary>For a member whose log is not known.</summary>
     public static EntryCounter WithoutLog { get; } = new(LogIndex.Zero, LogIndex.Zero, []);
 
+    /// <summary>Each status takes one. Nearly every log has no gap, and is then not searched.</summary>
     public static EntryCounter Of(RaftCore core)
     {
+        LogIndex logBase = core.LogBase.Index;
         LogIndex last = core.LastEntry.Index;
-        List<(LogIndex First, LogIndex Entry)> gaps = [];
-        for (LogIndex after = core.LogBase.Index; HasGap(core, after, last); after = gaps[^1].Entry)
-        {
-            LogIndex first = FindGap(core, after, last);
-            gaps.Add((first, core.EntryFrom(first)));
-        }
-
-        return new EntryCounter(core.LogBase.Index, last, [.. gaps]);
+        return new EntryCounter(logBase, last, HasGap(core, logBase, last) ? [.. FindGaps(core, logBase, last)] : []);
     }
 
     /// <summary>The entries after one index up to another, without a log to go by. Null if indexes may have been skipped there.</summary>
@@ -47,6 +42,16 @@ internal sealed record EntryCounter(LogIndex Base, LogIndex Last, (LogIndex Firs
     }
 
     private static bool HasGap(RaftCore core, LogIndex after, LogIndex last) => core.CountEntries(after, last) < last - after;
+
+    private static IEnumerable<(LogIndex First, LogIndex Entry)> FindGaps(RaftCore core, LogIndex after, LogIndex last)
+    {
+        while (HasGap(core, after, last))
+        {
+            LogIndex first = FindGap(core, after, last);
+            after = core.EntryFrom(first);
+            yield return (first, after);
+        }
+    }
 
     /// <summary>Finds the first skipped index of a range that has one, by bisection.</summary>
     private static LogIndex FindGap(RaftCore core, LogIndex after, LogIndex last)

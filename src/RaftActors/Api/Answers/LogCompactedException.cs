@@ -15,17 +15,29 @@ public sealed class LogCompactedException : RaftActorsException
     /// <param name="earliest">What this member has.</param>
     /// <param name="reader">The nearest named reader at or before the position, or else the lowest; null if the stream has none.</param>
     internal LogCompactedException(LogIndex position, LogIndex earliest, ReaderPosition? reader = null)
-        : base($"The subscription needs the commands after index {position}, but this member has only those after {earliest}. "
-            + Explain(position, reader)) =>
-        (Position, Earliest) = (position, earliest);
+        : this(
+            $"The subscription needs the commands after index {position}, but this member has only those after {earliest}. "
+            + Explain(position, reader),
+            position,
+            earliest)
+    {
+    }
 
     internal LogCompactedException(string reader, LogIndex position, NodeId member, LogIndex earliest)
-        : base($"The log after index {position} cannot be held for reader '{reader}': member {member} has only the commands after "
-            + $"{earliest}. {Remedy}") =>
-        (Position, Earliest) = (position, earliest);
+        : this(
+            $"The log after index {position} cannot be held for reader '{reader}': member {member} has only the commands after "
+            + $"{earliest}. {Remedy}",
+            position,
+            earliest)
+    {
+    }
 
     private LogCompactedException(string message, LogIndex position, LogIndex earliest)
-        : base(message) => (Position, Earliest, IsOfLostHistory) = (position, earliest, true);
+        : base(message)
+    {
+        Position = position;
+        Earliest = earliest;
+    }
 
     /// <summary>The index up to which the subscription has delivered everything, or after which the log was to be held.</summary>
     public LogIndex Position { get; }
@@ -34,13 +46,16 @@ public sealed class LogCompactedException : RaftActorsException
     public LogIndex Earliest { get; }
 
     /// <summary>The position was lost in a restore or a forced recovery, so no other member can continue from it either.</summary>
-    internal bool IsOfLostHistory { get; }
+    internal bool IsOfLostHistory { get; private init; }
 
     internal static LogCompactedException Lost(LogIndex position, LogIndex next) => new(
         $"Position {position} belongs to a history that was lost in a restore or a forced recovery; the log continues at {next}. "
         + $"The reader has seen commands that the stream no longer has. {Remedy}",
         position,
-        next);
+        next)
+    {
+        IsOfLostHistory = true,
+    };
 
     private static string Explain(LogIndex position, ReaderPosition? reader) => reader switch
     {

@@ -279,7 +279,7 @@ internal sealed class SnapshotStorage(
         {
             long range = SnapshotNumbers.RangeOf(last);
             long number = await NewestNumberAsync(0, range == 0 ? SnapshotNumbers.NumberOf(last, HeaderNumber) : Markers + range)
-                .ConfigureAwait(false);
+                .ConfigureAwait(false) ?? 0;
             if (number < Markers)
             {
                 return SnapshotNumbers.PartAt(0, number);
@@ -287,7 +287,7 @@ internal sealed class SnapshotStorage(
 
             range = number - Markers;
             last = LogIndex.Min(last, SnapshotNumbers.Before(range + 1));
-            number = await NewestNumberAsync(range, SnapshotNumbers.NumberOf(last, HeaderNumber)).ConfigureAwait(false);
+            number = await NewestNumberAsync(range, SnapshotNumbers.NumberOf(last, HeaderNumber)).ConfigureAwait(false) ?? 0;
             if (number > 0)
             {
                 return SnapshotNumbers.PartAt(range, number);
@@ -312,15 +312,15 @@ internal sealed class SnapshotStorage(
     private async Task DeleteRangesBelowAsync(long range)
     {
         long highestMarker = Markers + range - 1;
-        long marker = await NewestNumberAsync(0, highestMarker, ifUnreadable: -1).ConfigureAwait(false);
+        long? marker = await NewestNumberAsync(0, highestMarker).ConfigureAwait(false);
         if (marker == 0)
         {
             return;
         }
 
-        for (; marker > Markers; marker = await NewestNumberAsync(0, marker - 1).ConfigureAwait(false))
+        for (; marker > Markers; marker = await NewestNumberAsync(0, marker.Value - 1).ConfigureAwait(false))
         {
-            await DeleteRangeAsync(marker - Markers).ConfigureAwait(false);
+            await DeleteRangeAsync(marker.Value - Markers).ConfigureAwait(false);
         }
 
         // Any marker that remains is damaged, and the store does not tell its number. So the ranges are deleted in turn until it is gone.
@@ -345,7 +345,8 @@ internal sealed class SnapshotStorage(
     private Task DeleteUpToAsync(long range, long most, string what) =>
         DeleteAsync(new DeleteSnapshots(_numbers.IdOf(range), new SnapshotSelectionCriteria(most, DateTime.MaxValue, 0, null)), what);
 
-    private async Task<long> NewestNumberAsync(long range, long most, long ifUnreadable = 0)
+    /// <summary>Returns the highest number in a range, up to a limit: 0 if there is none, and null if that part cannot be read.</summary>
+    private async Task<long?> NewestNumberAsync(long range, long most)
     {
         object answer = await AskAsync(new LoadSnapshot(_numbers.IdOf(range), new(most), most)).ConfigureAwait(false);
         return answer switch
@@ -353,7 +354,7 @@ internal sealed class SnapshotStorage(
             LoadSnapshotResult { Snapshot: { } found } => found.Metadata.SequenceNr,
             LoadSnapshotFailed { Cause: var cause } when StorageTrouble.IsShortage(cause) =>
                 throw new SnapshotUnusableException($"the snapshots cannot be listed: {cause.FullMessage()}", cause),
-            LoadSnapshotFailed => ifUnreadable,
+            LoadSnapshotFailed => null,
             _ => 0,
         };
     }
