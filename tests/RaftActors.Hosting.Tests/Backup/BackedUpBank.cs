@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Coordination;
@@ -116,6 +117,23 @@ internal sealed class BackedUpBank : IAsyncDisposable
         await Hosts.StartAllAsync();
         await Hosts.ReadyAsync();
         return this;
+    }
+
+    /// <summary>Runs the cluster without backups for so many deposits. The nodes that start afterwards have backups.</summary>
+    public async Task RunWithoutBackupsAsync(int deposits)
+    {
+        IsOn = false;
+        await StartAsync();
+        await DepositAsync(deposits);
+        IsOn = true;
+    }
+
+    /// <summary>Previews a forced recovery of <see cref="Main"/> on node 1. Returns the tool's arguments that carry it out.</summary>
+    public async Task<string[]> PreviewRecoveryAsync()
+    {
+        string[] recover = $"recover --stream {Main} --survivor 1={Hosts.Address(1)} --system {HostCluster.SystemName}".Split(' ');
+        (_, string preview) = await Hosts.RunToolAsync(recover);
+        return [.. recover, "--confirm", Regex.Match(preview, "--confirm \"(.+?)\"").Groups[1].Value];
     }
 
     /// <summary>Deposits 1 so many times, a tenth of a second apart. Returns the balance, and a moment at which it held.</summary>

@@ -236,11 +236,9 @@ public sealed class PointInTimeSpec
         await WaitAsync(10);
         await bank.Hosts.StopAsync(2, 3);
         await WaitAsync(10);
-        string recover = $"recover --stream {Main} --survivor 1={bank.Hosts.Address(1)} --system {HostCluster.SystemName}";
-        (_, string preview) = await bank.Hosts.RunToolAsync(recover.Split(' '));
-        string confirmation = Regex.Match(preview, "--confirm \"(.+?)\"").Groups[1].Value;
+        string[] recover = await bank.PreviewRecoveryAsync();
         DateTimeOffset recoveredAfter = bank.Now;
-        Expect(await bank.Hosts.RunToolAsync([.. recover.Split(' '), "--confirm", confirmation]), 0);
+        Expect(await bank.Hosts.RunToolAsync(recover), 0);
         (_, string moment) = await bank.DepositAsync(3);
         await WaitAsync(20);
 

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Tests.Shared;
@@ -14,12 +13,10 @@ public sealed class UnsavedStreamSpec
     [Fact]
     public async Task A_stream_that_is_stopped_when_backups_are_turned_on_must_be_reported_as_a_gap()
     {
-        await using BackedUpBank bank = new(settings: "stop-on-exception = on") { IsOn = false };
-        await bank.StartAsync();
-        await bank.DepositAsync(50);
+        await using BackedUpBank bank = new(settings: "stop-on-exception = on");
+        await bank.RunWithoutBackupsAsync(50);
         await Assert.ThrowsAnyAsync<RaftActorsException>(() => bank.ProposeAsync(long.MaxValue));
         await bank.Hosts.StopAllAsync();
-        bank.IsOn = true;
         await bank.Hosts.StartAllAsync();
         await WaitAsync(30);
         Assert.Equal(StreamHealth.Failed, (await bank.Hosts.Stream(1, Main).GetStatusAsync()).Health);
@@ -32,11 +29,9 @@ public sealed class UnsavedStreamSpec
     [InlineData(50)]
     public async Task A_stream_that_has_no_leader_when_backups_are_turned_on_must_be_a_gap_until_it_has_one(int deposits)
     {
-        await using BackedUpBank bank = new() { IsOn = false };
-        await bank.StartAsync();
-        await bank.DepositAsync(deposits);
+        await using BackedUpBank bank = new();
+        await bank.RunWithoutBackupsAsync(deposits);
         await bank.Hosts.StopAllAsync();
-        bank.IsOn = true;
         await bank.Hosts.StartAsync(1);
         bank.Streams = [];
         await bank.Hosts.StartAsync(2);
@@ -60,11 +55,9 @@ public sealed class UnsavedStreamSpec
     [InlineData(50)]
     public async Task A_stream_must_be_a_gap_while_backups_are_on_only_for_nodes_that_do_not_run_it(int deposits)
     {
-        await using BackedUpBank bank = new() { IsOn = false };
-        await bank.StartAsync();
-        await bank.DepositAsync(deposits);
+        await using BackedUpBank bank = new();
+        await bank.RunWithoutBackupsAsync(deposits);
         await bank.Hosts.StopAsync(1);
-        bank.IsOn = true;
         bank.Streams = [];
         await bank.Hosts.StartAsync(1);
         await WaitAsync(40);
@@ -122,20 +115,16 @@ public sealed class UnsavedStreamSpec
     [Fact]
     public async Task The_gap_of_a_stream_without_a_quorum_must_stay_after_its_forced_recovery()
     {
-        await using BackedUpBank bank = new() { IsOn = false };
-        await bank.StartAsync();
-        await bank.DepositAsync(50);
+        await using BackedUpBank bank = new();
+        await bank.RunWithoutBackupsAsync(50);
         await bank.Hosts.StopAllAsync();
-        bank.IsOn = true;
         await bank.Hosts.StartAsync(1);
         bank.Streams = [];
         await bank.Hosts.StartAsync(2);
         await WaitAsync(40);
         (_, string leaderless) = await bank.DepositAsync(3, "a");
         await WaitAsync(20);
-        string[] recover = $"recover --stream {Main} --survivor 1={bank.Hosts.Address(1)} --system {HostCluster.SystemName}".Split(' ');
-        (_, string preview) = await bank.Hosts.RunToolAsync(recover);
-        Expect(await bank.Hosts.RunToolAsync([.. recover, "--confirm", Regex.Match(preview, "--confirm \"(.+?)\"").Groups[1].Value]), 0);
+        Expect(await bank.Hosts.RunToolAsync(await bank.PreviewRecoveryAsync()), 0);
         await bank.DepositAsync(200);
 
         Expect(await bank.TryRestoreAsync("--until", leaderless), 2, $"a gap .* in {Main}: no whole backup");

@@ -124,7 +124,7 @@ public sealed class DurableReaderSpec
     public async Task Reader_that_has_lost_commands_must_stop_until_somebody_decides()
     {
         await using VirtualHosts cluster = await StartAsync<Outbox>(1, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
-        await LoseCommandsAsync(cluster);
+        await LoseCommandsAsync(cluster, 1);
 
         await cluster.WarnedAsync("has lost commands, and does not continue by itself");
         Assert.DoesNotContain(_broker.Received, r => r.Number == 52);
@@ -138,7 +138,7 @@ public sealed class DurableReaderSpec
     {
         await using VirtualHosts cluster =
             await StartAsync<Skipping>(1, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
-        await LoseCommandsAsync(cluster);
+        await LoseCommandsAsync(cluster, 1);
 
         await Poll.UntilAsync(() => _broker.Received.Any(r => r.Number == 52));
         await cluster.WarnedAsync("has lost the commands after index");
@@ -152,18 +152,7 @@ public sealed class DurableReaderSpec
         await using VirtualHosts cluster =
             await StartAsync<Skipping>(3, "raft-actors.stream-defaults.snapshot-reserved-for-readers = 1KiB");
         int[] nodes = await cluster.LeaderOfNotesFirstAsync();
-        _broker.IsAway = true;
-        await cluster.Notes(1).WriteNotesAsync(1);
-        await Poll.UntilAsync(() => _broker.Refused > 0);
-        await cluster.Notes(1).WriteNotesAsync(50);
-        foreach (int node in nodes.Take(compacting))
-        {
-            await cluster.Notes(node).QueryAsync(new NoteCount());
-            Assert.IsType<SnapshotCompleted>(await cluster.Notes(node).Stream.TakeSnapshotAsync());
-        }
-
-        await cluster.Notes(1).WriteNotesAsync(1);
-        _broker.IsAway = false;
+        await LoseCommandsAsync(cluster, nodes.Take(compacting));
 
         await Poll.UntilAsync(() => _broker.Received.Any(r => r.Number == 52));
         Assert.Equal(getsAll, _broker.Received.Select(r => r.Number).Distinct().SequenceEqual(Enumerable.Range(1, 52)));
@@ -192,13 +181,19 @@ public sealed class DurableReaderSpec
         return cluster;
     }
 
-    private async Task LoseCommandsAsync(VirtualHosts cluster)
+    /// <summary>Writes 52 notes while the broker is away. These nodes compact their logs before the last.</summary>
+    private async Task LoseCommandsAsync(VirtualHosts cluster, params IEnumerable<int> compacting)
     {
         _broker.IsAway = true;
         await cluster.Notes(1).WriteNotesAsync(1);
         await Poll.UntilAsync(() => _broker.Refused > 0);
         await cluster.Notes(1).WriteNotesAsync(50);
-        Assert.IsType<SnapshotCompleted>(await cluster.Notes(1).Stream.TakeSnapshotAsync());
+        foreach (int node in compacting)
+        {
+            await cluster.Notes(node).QueryAsync(new NoteCount());
+            Assert.IsType<SnapshotCompleted>(await cluster.Notes(node).Stream.TakeSnapshotAsync());
+        }
+
         await cluster.Notes(1).WriteNotesAsync(1);
         _broker.IsAway = false;
     }

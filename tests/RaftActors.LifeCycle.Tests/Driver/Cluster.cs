@@ -177,6 +177,14 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         ? running[Random.Next(running.Length)]
         : throw new RaftActorsException("No node is running.");
 
+    /// <summary>Asks any node for the catalog's tenants, until one answers.</summary>
+    public async Task<Tenant[]> ListTenantsAsync()
+    {
+        Tenant[] tenants = [];
+        await RetryAsync("no list of tenants", async () => tenants = await AnyNode().CallAsync(client => client.ListAsync()));
+        return tenants;
+    }
+
     /// <summary>Any stream that a node runs, also that of the catalog, the locks, the journal or a database.</summary>
     public RaftStream AnyMemberOn(ServiceNode node) => node.Streams.Streams.Order().ToArray() is [_, ..] all
         ? node.Streams.GetStream(OneOf(all))

@@ -46,9 +46,7 @@ internal sealed class Downtime(Cluster cluster, NodeChanges nodes, Clients clien
 
     private Task VerifyLargeRecordsAsync(string id) => Cluster.RetryAsync("persistent actors do not recover", async () =>
     {
-        Incarnation reader = new(cluster.AnyNode(), id);
-        long[] numbers = await reader.AskAsync<long[]>(new Entries());
-        reader.Stop();
+        long[] numbers = await Incarnation.RecoverAsync(cluster.AnyNode(), id);
         ViolationException.ThrowUnless(numbers is [1, 2], "lost write", () => $"{id} has [{string.Join(", ", numbers)}]");
     });
 }

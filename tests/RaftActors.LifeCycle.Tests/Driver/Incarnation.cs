@@ -24,6 +24,15 @@ internal sealed class Incarnation
 
     public bool IsAlive => !_stopped.IsCompleted && _node.IsRunning && _node.Machine == _machine;
 
+    /// <summary>Recovers an account on a node, and returns the numbers of its deposits.</summary>
+    public static async Task<long[]> RecoverAsync(ServiceNode node, string id)
+    {
+        Incarnation reader = new(node, id);
+        long[] numbers = await reader.AskAsync<long[]>(new Entries());
+        reader.Stop();
+        return numbers;
+    }
+
     public void Stop() => _actor.Tell(PoisonPill.Instance);
 
     /// <summary>Stores these events atomically, and tells the model the outcome.</summary>

@@ -108,12 +108,7 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
     private async Task<long[]?> RecoverAsync(string id)
     {
         long[]? numbers = null;
-        await Cluster.TryAsync(async () =>
-        {
-            Incarnation reader = new(cluster.AnyNode(), id);
-            numbers = await reader.AskAsync<long[]>(new Entries());
-            reader.Stop();
-        });
+        await Cluster.TryAsync(async () => numbers = await Incarnation.RecoverAsync(cluster.AnyNode(), id));
         return numbers;
     }
 }

@@ -204,8 +204,7 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     /// <summary>Two nodes that share a tenant are a majority of it.</summary>
     private async Task<ServiceNode[]> ChooseTwoAsync(bool shareTenant)
     {
-        Tenant[] tenants = [];
-        await Cluster.RetryAsync("no list of tenants", async () => tenants = await cluster.AnyNode().CallAsync(app => app.ListAsync()));
+        Tenant[] tenants = await cluster.ListTenantsAsync();
         IReadOnlyList<NodeId> holders = shareTenant && tenants is [_, ..] ? cluster.OneOf(tenants).Nodes : [];
         return [.. cluster.Shuffled(cluster.Nodes).OrderBy(node => !holders.Contains(new NodeId(node.Id))).Take(2)];
     }

@@ -108,11 +108,5 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
         ThrowUnless(!await IsListedAsync(name), "deleted tenant is listed", () => name);
     }
 
-    private async Task<bool> IsListedAsync(string name)
-    {
-        Tenant[] listed = [];
-        await Cluster.RetryAsync(
-            "no list of tenants", async () => listed = await cluster.AnyNode().CallAsync(client => client.ListAsync()));
-        return listed.Any(tenant => tenant.Name == name);
-    }
+    private async Task<bool> IsListedAsync(string name) => (await cluster.ListTenantsAsync()).Any(tenant => tenant.Name == name);
 }

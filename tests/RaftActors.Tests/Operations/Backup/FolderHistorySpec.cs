@@ -38,6 +38,17 @@ public sealed class FolderHistorySpec : IDisposable
         Assert.Equal(["early", "c", "c/t"], NamesAt(history, 151));
     }
 
+    // A member with an old disk has another identity, and never reaches a leader.
+    [Fact]
+    public void A_placeholder_that_begins_after_the_backups_of_its_stream_must_not_count_as_its_newest_timeline()
+    {
+        StreamRow stray = Early with { Key = new(1, 2, 0), Chain = Chain.None };
+
+        History history = Read((100, [Early]), (150, [stray]), (160, []));
+
+        Assert.Equal(Early.Key, Assert.Single(history.Timelines).Row.Key);
+    }
+
     [Fact]
     public async Task The_survivor_of_a_forced_recovery_must_be_chosen_when_its_earlier_files_have_expired()
     {
