@@ -1,4 +1,5 @@
 using RaftActors.Features.Timers;
+using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
@@ -39,7 +40,8 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
         if (to > from)
         {
             disk?.EnsureBatch();
-            disk?.Store.BeginVersionRaise(entry ?? new EntryId(new Term(1), LogIndex.Zero), entry is null ? Start.UtcTicks : 0, seed);
+            VersionRaise raise = new(entry ?? new EntryId(new Term(1), LogIndex.Zero), seed) { Format = LogRules.CurrentFormat };
+            disk?.Store.BeginVersionRaise(raise, entry is null ? Start.UtcTicks : 0);
             (migrate ?? machine.OnVersionRaised)(from, to);
             disk?.Store.EndCommand(keepChanges: true);
             disk?.Commit();
