@@ -6,14 +6,19 @@ var target = Argument("target", "Build");
 var configuration = Argument("configuration", "Release");
 var filter = Argument("filter", "");
 var project = Argument("project", "");
-var all = HasArgument("all") || target.Equals("verify", StringComparison.OrdinalIgnoreCase);
+var all = HasArgument("all") || IsTarget("verify");
 var rest = HasArgument("rest");
 var extended = HasArgument("extended");
+
+// The analyzers take longer than the compiler, so a target that only runs what it has built leaves them out.
+var analyzes = HasArgument("analyzers") || IsTarget("build") || IsTarget("verify") || IsTarget("pack");
 
 const string Solution = "RaftActors.sln";
 
 var runtime = System.IO.Path.GetDirectoryName(typeof(object).Assembly.Location);
 var aspNetCore = runtime.Replace("Microsoft.NETCore.App", "Microsoft.AspNetCore.App");
+
+bool IsTarget(string name) => target.Equals(name, StringComparison.OrdinalIgnoreCase);
 
 int Dotnet(string arguments, bool mayFail = false)
 {
@@ -21,7 +26,7 @@ int Dotnet(string arguments, bool mayFail = false)
     if (arguments.Split(' ')[0] is "build" or "pack")
     {
         // Directory.Build.props leaves them to this script.
-        info.Environment.TryAdd("RunAnalyzers", "true");
+        info.Environment.TryAdd("RunAnalyzers", analyzes ? "true" : "false");
 
         // The compiler ends before profile-guided compilation pays, and its server GC needs spare cores. The size is hexadecimal.
         info.Environment["DOTNET_TieredPGO"] = "0";
@@ -45,25 +50,72 @@ int Dotnet(string arguments, bool mayFail = false)
     return (process.ExitCode, output);
 }
 
-Task("Build").WithCriteria(!HasArgument("no-build"))
-    .Does(() => Dotnet($"build {Solution} -c {configuration} -v quiet -nologo -clp:NoSummary"));
-
-Task("Test").IsDependentOn("Build").Does(() =>
+void Build(string what)
 {
-    // What is asked for by name need not be quick.
-    var tiers = all ? (extended ? "All" : "QuickAndFull")
-        : rest ? (extended ? "FullAndExtended" : "Full")
-        : extended ? "Extended"
-        : filter != "" || project != "" ? "QuickAndFull" : "Quick";
+    if (!HasArgument("no-build")) Dotnet($"build {what} -c {configuration} -v quiet -nologo -clp:NoSummary");
+}
+
+// Builds the test projects that have a quick test, and what they refer to. Returns the names of the other test projects.
+string[] BuildQuickTier()
+{
+    const string SolutionFilter = "artifacts/quick.slnf";
+    var projects = System.IO.Directory.GetDirectories("tests")
+        .SelectMany(folder => System.IO.Directory.GetFiles(folder, "*Tests.csproj"))
+        .Order(StringComparer.Ordinal)
+        .ToLookup(HasQuickTest);
+    var content = new { solution = new { path = $"../{Solution}", projects = projects[true].Select(file => file.Replace('/', '\\')) } };
+    System.IO.Directory.CreateDirectory("artifacts");
+    System.IO.File.WriteAllText(SolutionFilter, System.Text.Json.JsonSerializer.Serialize(content));
+    Build($"{SolutionFilter} -p:QuickTier=true");
+    return projects[false].Select(file => System.IO.Path.GetFileNameWithoutExtension(file)).ToArray();
+}
+
+bool HasQuickTest(string projectFile) =>
+    System.IO.Directory.EnumerateFiles(System.IO.Path.GetDirectoryName(projectFile), "*.cs", SearchOption.AllDirectories)
+        .Any(file => System.IO.File.ReadAllText(file).Contains("\"Tier\", \"Quick\""));
+
+void RunTests(string tiers, params string[] options)
+{
     var program = $"tests/Runner/bin/{configuration}/net10.0/Runner.dll";
     if (!System.IO.File.Exists(program)) throw new Exception("Nothing has been built yet. Leave out --no-build.");
     List<string> words = [program, $"--configuration={configuration}", $"--tiers={tiers}", $"--project={project}", $"--filter={filter}"];
     words.AddRange(new[] { "jobs", "shard", "resume" }.Where(HasArgument).Select(name => $"--{name}={Argument(name, "true")}"));
     words.AddRange(new[] { "record-times", "no-build" }.Where(HasArgument).Select(name => $"--{name}"));
-    if (all || rest || extended) words.Add("--precompile");
+    words.AddRange(options);
     using var runner = Process.Start("dotnet", words);
     runner.WaitForExit();
     if (runner.ExitCode != 0) throw new Exception("The tests have not passed; the reason stands above.");
+}
+
+Task("Build").Does(() => Build(Solution));
+
+Task("Test").Does(() =>
+{
+    if (all || rest || extended)
+    {
+        Build(Solution);
+        var tiers = all ? "QuickAndFull" : "Full";
+        var withExtended = all ? "All" : "FullAndExtended";
+        if (extended) tiers = all || rest ? withExtended : "Extended";
+        RunTests(tiers, "--precompile");
+    }
+    else if (filter != "" || project != "")
+    {
+        // What is asked for by name need not be quick.
+        Build(Solution);
+        RunTests("QuickAndFull");
+    }
+    else
+    {
+        var unbuilt = BuildQuickTier();
+        RunTests("Quick", $"--unbuilt={string.Join(",", unbuilt)}");
+    }
+});
+
+Task("Search").Does(() =>
+{
+    Build(Solution);
+    RunTests("Search");
 });
 
 Task("Demo").Does(() =>

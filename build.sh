@@ -9,15 +9,18 @@ targets() {
   cat <<'EOF'
   ./build.sh build    compile everything with the analyzers, warnings are errors
                       --configuration=Debug|Release
-  ./build.sh test     the quick tests; closes with the slowest classes and 'N passed, N failed, N skipped'
+  ./build.sh test     build and run the quick tests; closes with the slowest classes and 'N passed, N failed, N skipped'
                       --all (also real processes, packages, released data and examples) --rest (only those)
                       --extended (instead, long seed runs, other runtimes and older releases; with --all, everything)
                       --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): not only quick tests
                       --jobs=N (projects at once; the default is one more than there are cores)
-                      --no-build (test what the last ./build.sh test has compiled) --shard=2/3 (one of three parts, by measured times)
+                      --analyzers (compile with them) --no-build (test what has been compiled before)
+                      --shard=2/3 (one of three parts, by measured times)
                       --resume (skip what has passed with the same sources) --resume=any-commit (or with others, and report which)
                       --record-times (write this run's times to tests/Runner/Times.txt, which orders and shards the projects)
                       RAFT_BUILD_CACHE moves the cache of precompiled libraries and earlier releases from ~/.cache/raftactors/builds
+  ./build.sh search   the nightly search for defects, which takes hours: fresh lives, and the hunt for mutants with them
+                      --project=NAME --filter=EXPRESSION --resume --no-build (as for test)
   ./build.sh demo     the main job: three processes, real input, kill -9 of the leader, nothing lost
                       --fresh=true (throw away the data of former runs)
   ./build.sh simulate simulated clusters under faults, 100,000 seeds from a fresh one on; a failure is shrunk and drawn
@@ -33,7 +36,7 @@ targets() {
                       --suffix=TEXT (a preview: 0.8.0-TEXT) --no-build (pack what the last build has compiled)
   ./build.sh docs     the API reference, built with docfx, under artifacts/docs
   ./build.sh format   rewrite white space as .editorconfig says
-  ./build.sh verify   read-only: rules, then test --all
+  ./build.sh verify   read-only: rules, then test --all --analyzers
   ./build.sh rules    read-only: the repository rules and the format check
   ./build.sh clean    remove bin, obj and artifacts
 EOF

@@ -3,7 +3,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.LifeCycle.Tests;
 
 /// <summary>Runs lives that have never run before. Each is a row, so that a failure hides no other and a run can resume.</summary>
-[Trait("Tier", "Extended")]
+[Trait("Tier", "Search")]
 public sealed class FreshLivesSpec(LifeProcess lives) : IClassFixture<LifeProcess>
 {
     public static TheoryData<int> Offsets => [.. Enumerable.Range(0, TestSeed.CountOr(140))];

@@ -16,9 +16,6 @@ public sealed class LifeProcess : IDisposable
     /// <summary>The folder for the traces of failed lives.</summary>
     public string Traces { get; init; } = Path.Combine(Repository.Root, "artifacts", "simulation");
 
-    /// <summary>The processor time of the latest life, or its elapsed time if it has crashed or hung.</summary>
-    public TimeSpan TimeOfLastLife { get; private set; }
-
     public async Task RunAsync(params IEnumerable<string> plans)
     {
         foreach (string plan in plans)
@@ -35,15 +32,12 @@ public sealed class LifeProcess : IDisposable
 
     internal async Task<LifeReport> ReportOnAsync(string plan)
     {
-        Stopwatch clock = Stopwatch.StartNew();
         try
         {
             TestProcess process = _process ??= Start();
-            TimeSpan before = ProcessorTimeOf(process);
-            HangWatch watch = new(before);
+            HangWatch watch = new(ProcessorTimeOf(process));
             await process.TypeAsync($"{plan}\n");
             string line = await ReadLineAsync(process, watch);
-            TimeOfLastLife = ProcessorTimeOf(process) - before;
             string report = line[..line.LastIndexOf(" in ", StringComparison.Ordinal)];
             while (report.StartsWith("FAILED", StringComparison.Ordinal) && !line.StartsWith("  The trace is in", StringComparison.Ordinal))
             {
@@ -54,7 +48,6 @@ public sealed class LifeProcess : IDisposable
         }
         catch
         {
-            TimeOfLastLife = clock.Elapsed;
             Dispose();
             throw;
         }

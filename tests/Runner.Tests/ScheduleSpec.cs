@@ -48,6 +48,11 @@ public sealed class ScheduleSpec
     public void Tiers_of_a_project_must_be_those_of_its_tests() =>
         Assert.Equal(Tiers.Quick, TestAssembly.TiersOf(typeof(ScheduleSpec).Assembly.Location));
 
+    [Fact]
+    public void No_tier_must_run_the_search() => Assert.All(
+        Enum.GetValues<Tiers>().Except([Tiers.None, Tiers.Search]),
+        tiers => Assert.Matches(@"[(&]Tier!=Search\)$", Options.Parse($"--tiers={tiers}").Filter));
+
     [Theory]
     [InlineData("--shard=0/3")]
     [InlineData("--shard=4/3")]

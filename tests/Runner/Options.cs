@@ -14,6 +14,9 @@ internal sealed record Options
     /// <summary>A part of a project's name.</summary>
     public string Project { get; private init; } = "";
 
+    /// <summary>The names of the projects that the build has left out, because they have no quick test.</summary>
+    public string[] Unbuilt { get; private init; } = [];
+
     public int Jobs { get; private init; } = Environment.ProcessorCount + 1;
 
     public Shard Shard { get; private init; } = Shard.Whole;
@@ -27,7 +30,7 @@ internal sealed record Options
     /// <summary>Whether the binaries are those of an earlier command.</summary>
     public bool SkipsBuild { get; private init; }
 
-    /// <summary>The filter for <c>dotnet test</c>, or empty.</summary>
+    /// <summary>The filter for <c>dotnet test</c>.</summary>
     public string Filter => string.Join('&', new[] { TierFilter, Expression }.Where(part => part != "").Select(part => $"({part})"));
 
     /// <summary>The user's own filter.</summary>
@@ -36,12 +39,13 @@ internal sealed record Options
     // A test has the traits of its class too, and the slowest tier counts.
     private string TierFilter => Tiers switch
     {
-        Tiers.Quick => "Tier=Quick&Tier!=Full&Tier!=Extended",
-        Tiers.Full => "(Tier!=Quick|Tier=Full)&Tier!=Extended",
-        Tiers.QuickAndFull => "Tier!=Extended",
-        Tiers.Extended => "Tier=Extended",
-        Tiers.FullAndExtended => "Tier!=Quick|Tier=Full|Tier=Extended",
-        _ => "",
+        Tiers.Quick => "Tier=Quick&Tier!=Full&Tier!=Extended&Tier!=Search",
+        Tiers.Full => "(Tier!=Quick|Tier=Full)&Tier!=Extended&Tier!=Search",
+        Tiers.QuickAndFull => "Tier!=Extended&Tier!=Search",
+        Tiers.Extended => "Tier=Extended&Tier!=Search",
+        Tiers.FullAndExtended => "(Tier!=Quick|Tier=Full|Tier=Extended)&Tier!=Search",
+        Tiers.Search => "Tier=Search",
+        _ => "Tier!=Search",
     };
 
     /// <param name="arguments">Each is <c>--name=value</c> or <c>--name</c>.</param>
@@ -62,6 +66,7 @@ internal sealed record Options
         ["--configuration", var value] => options with { Configuration = value },
         ["--tiers", var value] => options with { Tiers = Enum.Parse<Tiers>(value) },
         ["--project", var value] => options with { Project = value },
+        ["--unbuilt", var value] => options with { Unbuilt = value.Split(',') },
         ["--filter", var value] => options with { Expression = value },
         ["--jobs", var value] => options with { Jobs = ParseJobs(value) },
         ["--shard", var value] => options with { Shard = Shard.Parse(value) },

@@ -18,7 +18,7 @@ catch (FormatException e)
     return 2;
 }
 
-TestProject[] known = TestProject.FindAll(options.Configuration);
+TestProject[] known = [.. TestProject.FindAll(options.Configuration).ExceptBy(options.Unbuilt, project => project.Name)];
 Dictionary<string, TestProject> selected = known
     .Where(project => project.Name.Contains(options.Project, StringComparison.OrdinalIgnoreCase) && (project.Tiers & options.Tiers) != 0)
     .ToDictionary(project => project.Name);

@@ -14,7 +14,7 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
     /// <summary>Whether it gets a smaller share of the processor than the projects beside it.</summary>
     public required bool HasLowPriority { get; init; }
 
-    private string[] FilterOption => options.Filter != "" ? ["--filter", options.Filter] : [];
+    private string[] FilterOption => ["--filter", options.Filter];
 
     public async Task<ProjectResult> RunAsync(CancellationToken stop)
     {
@@ -78,7 +78,7 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
     {
         // One test of these projects may wait for many lives, such as a whole hunt for mutants. Each life has a limit of its own.
         bool runsLives = project.Name is "RaftActors.LifeCycle.Tests" or "RaftActors.Mutants.Tests";
-        if (!options.Tiers.HasFlag(Tiers.Extended))
+        if ((options.Tiers & (Tiers.Extended | Tiers.Search)) == 0)
         {
             return runsLives ? "45m" : "20m";
         }

@@ -28,7 +28,7 @@ internal static class TestAssembly
         }
         catch (Exception e) when (e is IOException or TypeLoadException or InvalidOperationException or BadImageFormatException)
         {
-            return Tiers.All;
+            return Tiers.All | Tiers.Search;
         }
         finally
         {

@@ -11,4 +11,7 @@ internal enum Tiers
     QuickAndFull = Quick | Full,
     FullAndExtended = Full | Extended,
     All = Quick | Full | Extended,
+
+    /// <summary>Looks for new defects with fresh seeds. It need not be green, so no run combines it with a tier.</summary>
+    Search = 8,
 }

@@ -5,13 +5,12 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Mutants.Tests.Runtime;
 
 /// <summary>
-/// Runs drawn lives until each mutant is caught, or has survived ten minutes of them. Most lives pass, so each runs with all remaining
-/// mutants. If it fails, a <see cref="CulpritSearch"/> finds those that fail it alone. Each core works on a seed of its own.
+/// Runs drawn lives until each mutant is caught, or has survived <see cref="MaxLives"/> of them. Most lives pass, so each runs with all
+/// remaining mutants. If it fails, a <see cref="CulpritSearch"/> finds those that fail it alone. Each core has a seed of its own.
 /// </summary>
 public sealed class Hunt(MutatedProduct product) : IAsyncLifetime
 {
-    // The processor time of all workers together, so more cores do not give a mutant more lives. Busy cores still make each life cost more.
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+    private const int MaxLives = 150;
 
     // xUnit shows a test's output only at its end.
     private static readonly string ProgressFile = Path.Combine(MutatedLibraries.Folder, "hunt.txt");
@@ -23,28 +22,17 @@ public sealed class Hunt(MutatedProduct product) : IAsyncLifetime
     private int _firstSeed;
     private int _seedsTaken;
 
-    // Guards the verdicts' results, the file, and the two totals.
+    // Guards the verdicts' results, the file, and the count of lives.
     private readonly Lock _gate = new();
 
-    // The lives that all remaining mutants have survived. Running one of them alone would have taken the same time.
+    // The lives that all remaining mutants have survived.
     private int _lives;
-    private TimeSpan _spent;
 
-    internal static IEnumerable<RuntimeMutant> Targets =>
-        RuntimeMutant.Selected.Where(mutant => mutant.Kind == RuntimeMutant.Safety || RuntimeMutant.OwnFile is not null);
+    /// <summary>A mutant that a named test kills counts as caught. In a developer's own file, every mutant is hunted.</summary>
+    internal static IEnumerable<RuntimeMutant> Targets => RuntimeMutant.Selected.Where(
+        mutant => mutant is { Kind: RuntimeMutant.Safety, Killer: Killer.Plan } || RuntimeMutant.OwnFile is not null);
 
     private RuntimeMutant[] Remaining => [.. _hunted.Where(mutant => !IsDecided(mutant))];
-
-    private bool HasTimeLeft
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _spent < Limit;
-            }
-        }
-    }
 
     public Task InitializeAsync() => File.WriteAllTextAsync(ProgressFile, "");
 
@@ -100,31 +88,29 @@ public sealed class Hunt(MutatedProduct product) : IAsyncLifetime
     private async Task WorkAsync()
     {
         using LifeProcess process = product.NewLifeProcess();
-        while (HasTimeLeft && Remaining is { Length: > 0 } suspects)
+        while (Remaining is { Length: > 0 } suspects && Interlocked.Increment(ref _seedsTaken) is <= MaxLives and int taken)
         {
-            int seed = _firstSeed + Interlocked.Increment(ref _seedsTaken) - 1;
-            CountSurvivedLife(seed, await TrySeedAsync(process, seed, suspects));
+            int seed = _firstSeed + taken - 1;
+            await TrySeedAsync(process, seed, suspects);
+            CountSurvivedLife(seed);
         }
     }
 
-    /// <summary>Catches the suspects that fail this life. Returns the processor time that it takes to pass it.</summary>
-    private async Task<TimeSpan> TrySeedAsync(LifeProcess process, int seed, RuntimeMutant[] suspects)
+    /// <summary>Catches the suspects that fail this life.</summary>
+    private async Task TrySeedAsync(LifeProcess process, int seed, RuntimeMutant[] suspects)
     {
         // Mutants may hide each other, so each seed has other groups.
         new Random(seed).Shuffle(suspects);
         if (await LiveAsync(suspects) is not { } failure)
         {
-            return process.TimeOfLastLife;
+            return;
         }
 
-        // A life that fails ends early, so the one without mutants is timed.
-        LifeFailure? defect = await LiveAsync([]);
-        TimeSpan time = process.TimeOfLastLife;
-        if (defect is not null)
+        if (await LiveAsync([]) is { } defect)
         {
             _defects.Enqueue(defect);
             Report($"Without a mutant: {defect}");
-            return time;
+            return;
         }
 
         await foreach (CulpritSearch.Culprit culprit in new CulpritSearch(suspects, LiveAsync, IsDecided).FindAsync(failure))
@@ -132,19 +118,16 @@ public sealed class Hunt(MutatedProduct product) : IAsyncLifetime
             Decide(culprit.Mutant, isCaught: true, $"is caught by seed {seed} with '{culprit.Failure.Rule}'");
         }
 
-        return time;
-
         Task<LifeFailure?> LiveAsync(RuntimeMutant[] mutants) =>
             MutatedProduct.AskAsync(process, MutatedProduct.RequestFor($"{seed}", mutants.Select(mutant => mutant.Name)));
     }
 
-    private void CountSurvivedLife(int seed, TimeSpan time)
+    private void CountSurvivedLife(int seed)
     {
         lock (_gate)
         {
             _lives++;
-            _spent += time;
-            Report($"Seed {seed} takes {time.TotalSeconds:0} s, and leaves {Remaining.Length} mutants.");
+            Report($"Seed {seed} leaves {Remaining.Length} mutants.");
         }
     }
 
@@ -155,7 +138,7 @@ public sealed class Hunt(MutatedProduct product) : IAsyncLifetime
     {
         lock (_gate)
         {
-            Verdict verdict = new(isCaught, $"{mutant.Name} {outcome} after {_lives} lives that passed in {_spent.TotalSeconds:0} s");
+            Verdict verdict = new(isCaught, $"{mutant.Name} {outcome} after {_lives} lives");
             if (_verdicts[mutant.Name].TrySetResult(verdict))
             {
                 Report(verdict.Text);

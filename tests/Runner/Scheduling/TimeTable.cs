@@ -9,7 +9,7 @@ internal sealed class TimeTable
 
     private const int UnmeasuredSeconds = 60;
 
-    private static readonly Tiers[] SingleTiers = [Tiers.Quick, Tiers.Full, Tiers.Extended];
+    private static readonly Tiers[] SingleTiers = [Tiers.Quick, Tiers.Full, Tiers.Extended, Tiers.Search];
 
     private readonly string[] _comments;
     private readonly Dictionary<(Tiers Tier, string Project), ProjectTime> _rows = [];
