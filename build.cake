@@ -80,7 +80,7 @@ void RunTests(string tiers, params string[] options)
     if (!System.IO.File.Exists(program)) throw new Exception("Nothing has been built yet. Leave out --no-build.");
     List<string> words = [program, $"--configuration={configuration}", $"--tiers={tiers}", $"--project={project}", $"--filter={filter}"];
     words.AddRange(new[] { "jobs", "shard", "resume" }.Where(HasArgument).Select(name => $"--{name}={Argument(name, "true")}"));
-    words.AddRange(new[] { "record-times", "no-build" }.Where(HasArgument).Select(name => $"--{name}"));
+    words.AddRange(new[] { "record-times", "no-build", "precompile" }.Where(HasArgument).Select(name => $"--{name}"));
     words.AddRange(options);
     using var runner = Process.Start("dotnet", words);
     runner.WaitForExit();

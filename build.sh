@@ -15,6 +15,7 @@ targets() {
                       --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): not only quick tests
                       --jobs=N (projects at once; the default is one more than there are cores)
                       --analyzers (compile with them) --no-build (test what has been compiled before)
+                      --precompile (compile the libraries to native code first, as --all, --rest and --extended do)
                       --shard=2/3 (one of three parts, by measured times)
                       --resume (skip what has passed with the same sources) --resume=any-commit (or with others, and report which)
                       --record-times (write this run's times to tests/Runner/Times.txt, which orders and shards the projects)

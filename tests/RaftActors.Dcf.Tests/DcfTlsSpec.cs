@@ -40,9 +40,11 @@ public sealed class DcfTlsSpec : IAsyncLifetime
         // Node 3 is refused, and a new stream would wait election timeouts for it.
         await _nodes[0].ElectAsync(One);
         await Poll.UntilAsync(async () => (await _nodes[1].Dcf.QueryLeaderInfoAsync(One)).Node == new NodeId(1), what: "node 1 leads");
-        Assert.True((await _nodes[1].Dcf.UniversalWriteAsync(One, "secret"u8.ToArray())).IsCommitted);
+
+        // After a slow start, an election may be under way. And a node that does not answer within its timeout counts as not connected.
+        await Poll.UntilAsync(async () => (await _nodes[1].Dcf.UniversalWriteAsync(One, "secret"u8.ToArray())).IsCommitted);
+        await Poll.UntilAsync(() => _nodes[0].Dcf.GetConnStatusAsync(One, 2));
         Assert.Equal("akka.ssl.tcp", ((Akka.Actor.ExtendedActorSystem)_nodes[0].Dcf.System).Provider.DefaultAddress.Protocol);
-        Assert.True(await _nodes[0].Dcf.GetConnStatusAsync(One, 2));
         Assert.False(await _nodes[0].Dcf.GetConnStatusAsync(One, 3));
         Assert.Empty(_nodes[2].Committed);
 

@@ -151,11 +151,11 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     public Task Every_variant_of_a_failed_node_is_hidden_in_memory_and_on_disk(string steps) =>
         lives.RunAsync($"26 5 automatic 100000 {steps}", $"27 4 automatic 25 disk {steps}");
 
-    // The two processes have other string hashes, other earlier lives, and each other as load.
+    // The two processes have other string hashes and other earlier lives. The first runs these seeds anyway.
     [Fact]
     public async Task Drawn_lives_pass_and_repeat_exactly_in_another_process()
     {
-        string[] plans = [.. TestSeed.Range(2, 5).Select(seed => $"{RandomPlans.Draw(seed)}")];
+        string[] plans = [.. TestSeed.Range(2, 5).Select(seed => $"{seed}")];
         using LifeProcess other = new();
 
         List<LifeReport>[] reports = await Task.WhenAll(ReportOnAsync(lives, plans), ReportOnAsync(other, plans.Reverse()));

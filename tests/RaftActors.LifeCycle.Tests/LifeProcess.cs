@@ -1,5 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 
@@ -8,6 +6,8 @@ namespace RaftActors.LifeCycle.Tests;
 /// <summary>The process in which tests run their lives. They share it, because the first life also pays for compiling the code.</summary>
 public sealed class LifeProcess : IDisposable
 {
+    // Lives repeat exactly, so each is run only once.
+    private readonly Dictionary<string, LifeReport> _reports = [];
     private TestProcess? _process;
 
     /// <summary>The assembly of the life-cycle program, or of a copy.</summary>
@@ -32,10 +32,15 @@ public sealed class LifeProcess : IDisposable
 
     internal async Task<LifeReport> ReportOnAsync(string plan)
     {
+        if (_reports.TryGetValue(plan, out LifeReport? earlier))
+        {
+            return earlier;
+        }
+
         try
         {
             TestProcess process = _process ??= Start();
-            HangWatch watch = new(ProcessorTimeOf(process));
+            HangWatch watch = new(process.ProcessorTime);
             await process.TypeAsync($"{plan}\n");
             string line = await ReadLineAsync(process, watch);
             string report = line[..line.LastIndexOf(" in ", StringComparison.Ordinal)];
@@ -44,7 +49,7 @@ public sealed class LifeProcess : IDisposable
                 report += $"\n{line = await ReadLineAsync(process, watch)}";
             }
 
-            return new LifeReport(report);
+            return _reports[plan] = new LifeReport(report);
         }
         catch
         {
@@ -72,7 +77,7 @@ public sealed class LifeProcess : IDisposable
         Task<string> line = process.ReadLineAsync();
         while (await Task.WhenAny(line, Task.Delay(HangWatch.Interval)) != line)
         {
-            if (watch.WhyHung(ProcessorTimeOf(process)) is { } why)
+            if (watch.WhyHung(process.ProcessorTime) is { } why)
             {
                 throw new TimeoutException($"The life hangs: {why}. {process}");
             }
@@ -81,19 +86,6 @@ public sealed class LifeProcess : IDisposable
         return await line;
     }
 
-    private static TimeSpan ProcessorTimeOf(TestProcess process)
-    {
-        try
-        {
-            using Process running = Process.GetProcessById(process.Id);
-            return running.TotalProcessorTime;
-        }
-        catch (Exception e) when (e is ArgumentException or InvalidOperationException or Win32Exception)
-        {
-            throw new IOException($"The process has exited. {process}", e);
-        }
-    }
-
-    private TestProcess Start() =>
-        TestProgram.Dotnet(Program, "--plans-from-input", "--keep-going", "--out", Traces).LongRunning(Timeout.InfiniteTimeSpan).Start();
+    private TestProcess Start() => TestProgram.Dotnet(Program, "--plans-from-input", "--keep-going", "--out", Traces)
+        .AsTestHost().LongRunning(Timeout.InfiniteTimeSpan).Start();
 }

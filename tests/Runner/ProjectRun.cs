@@ -112,6 +112,9 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
                 ["DOTNET_TC_CallCountingDelayMs"] = "100",
                 ["DOTNET_EnableWriteXorExecute"] = "0",
 
+                // With the default of a few MiB, many collections stop all threads, and keep the objects of a test that is about to end.
+                ["DOTNET_GCgen0size"] = "4000000",
+
                 // A thread that spins for work takes the processor from another project.
                 ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
 

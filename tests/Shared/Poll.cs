@@ -18,11 +18,13 @@ internal static class Poll
         UntilAsync(condition, holds => holds, timeout, what);
 
     /// <summary>Returns the first value read that satisfies the condition. A timeout reports the last one.</summary>
+    /// <param name="hasProgressed">Is asked when the time is up. If it returns true, the time begins again.</param>
     public static async Task<T> UntilAsync<T>(
         Func<Task<T>> read,
         Func<T, bool> condition,
         TimeSpan? timeout = null,
-        [CallerArgumentExpression(nameof(condition))] string what = "")
+        [CallerArgumentExpression(nameof(condition))] string what = "",
+        Func<bool>? hasProgressed = null)
     {
         long started = Stopwatch.GetTimestamp();
         while (true)
@@ -35,7 +37,11 @@ internal static class Poll
                 return value;
             }
 
-            if (isLast)
+            if (isLast && hasProgressed?.Invoke() == true)
+            {
+                started = Stopwatch.GetTimestamp();
+            }
+            else if (isLast)
             {
                 string last = value is IEnumerable<object> items ? string.Join('\n', items) : $"{value}";
                 throw new TimeoutException($"Not true within {timeout ?? Limit}: {what}\nLast value: {last}");

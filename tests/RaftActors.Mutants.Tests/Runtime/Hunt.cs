@@ -73,7 +73,7 @@ public sealed class Hunt(MutatedProduct product) : IAsyncLifetime
     private async Task RunAsync()
     {
         _firstSeed = TestSeed.Fresh();
-        _hunted = [.. Targets.Where(HuntedRows.Include)];
+        _hunted = [.. Targets.Where(SelectedRows.Include<HuntSpec>)];
         foreach (RuntimeMutant mutant in _hunted)
         {
             _verdicts[mutant.Name] = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -4,7 +4,7 @@ namespace RaftActors.Mutants.Tests.Runtime;
 
 /// <summary>Shows that the life-cycle test finds mistakes by itself, without a plan that was written for them.</summary>
 [Collection(Mutated.Name)]
-[TestCaseOrderer("RaftActors.Mutants.Tests.Runtime.HuntedRows", "RaftActors.Mutants.Tests")]
+[TestCaseOrderer("RaftActors.Mutants.Tests.Runtime.SelectedRows", "RaftActors.Mutants.Tests")]
 [Trait("Tier", "Search")]
 public sealed class HuntSpec(Hunt hunt, ITestOutputHelper output) : IClassFixture<Hunt>
 {

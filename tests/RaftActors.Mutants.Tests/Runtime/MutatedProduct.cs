@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using RaftActors.LifeCycle.Tests;
 
 namespace RaftActors.Mutants.Tests.Runtime;
@@ -5,10 +6,10 @@ namespace RaftActors.Mutants.Tests.Runtime;
 /// <summary>Runs lives and named tests on the mutated libraries. Its lives share one process, and so do the tests of a project.</summary>
 public sealed class MutatedProduct : IAsyncLifetime, IDisposable
 {
-    private readonly Dictionary<string, NamedTestProcess> _tests = [];
+    private readonly ConcurrentDictionary<string, NamedTestProcess> _tests = new();
 
-    // Lives repeat exactly, so each is run only once.
-    private readonly Dictionary<string, LifeFailure?> _failures = [];
+    // Guards the process of the lives.
+    private readonly SemaphoreSlim _oneLife = new(1);
 
     private MutatedLibraries _libraries = null!;
     private string? _lifeProgram;
@@ -21,6 +22,7 @@ public sealed class MutatedProduct : IAsyncLifetime, IDisposable
     public void Dispose()
     {
         _lives?.Dispose();
+        _oneLife.Dispose();
         foreach (NamedTestProcess process in _tests.Values)
         {
             process.Dispose();
@@ -37,21 +39,23 @@ public sealed class MutatedProduct : IAsyncLifetime, IDisposable
         return report.HasPassed ? null : new LifeFailure(report.Text);
     }
 
-    /// <summary>Runs a plan, or the life that a seed draws, with these mutants. Returns null if it passes.</summary>
+    /// <summary>Runs a plan, or the life that a seed draws, with these mutants. Returns null if it passes. Thread-safe.</summary>
     internal async Task<LifeFailure?> LiveAsync(string planOrSeed, params IEnumerable<string> mutants)
     {
-        string request = RequestFor(planOrSeed, mutants);
-        if (!_failures.TryGetValue(request, out LifeFailure? failure))
+        await _oneLife.WaitAsync();
+        try
         {
-            _lives ??= NewLifeProcess();
-            _failures[request] = failure = await AskAsync(_lives, request);
+            return await AskAsync(_lives ??= NewLifeProcess(), RequestFor(planOrSeed, mutants));
         }
-
-        return failure;
+        finally
+        {
+            _oneLife.Release();
+        }
     }
 
+    /// <summary>For one caller at a time in each project.</summary>
     internal NamedTestProcess TestsOf(string project) =>
-        _tests.GetValueOrDefault(project) ?? (_tests[project] = new NamedTestProcess(_libraries.CopyTestProject(project), project));
+        _tests.GetOrAdd(project, name => new NamedTestProcess(_libraries.CopyTestProject(name), name));
 
     /// <summary>A process with the mutated libraries. The caller disposes it.</summary>
     internal LifeProcess NewLifeProcess()

@@ -7,7 +7,8 @@ namespace RaftActors.Mutants.Tests.Runtime;
 
 /// <summary>
 /// This assembly as a program. It runs single tests of the project that its argument names, and so saves a start of <c>dotnet test</c>
-/// for each. A line of its input is <c>Class.Method</c> and the mutants to switch on. It answers each with one line.
+/// for each. A line of its input is <c>Class.Method</c> and the mutants to switch on; <c>Class.Method#2</c> is only the third case
+/// of a theory. It answers each with one line.
 /// </summary>
 internal static class NamedTestHost
 {
@@ -15,7 +16,10 @@ internal static class NamedTestHost
     public const string Marker = "verdict of the named test: ";
 
     public const string Passed = "passed";
-    public const string Failed = "failed";
+    public const string Failed = "failed in case #";
+
+    /// <summary>The request for the one case of a test that this verdict names.</summary>
+    public static string FailedCaseOf(string test, string verdict) => $"{test}#{verdict[Failed.Length..verdict.IndexOf(':')]}";
 
     public static void Main(string[] args)
     {
@@ -34,18 +38,24 @@ internal static class NamedTestHost
     }
 
     /// <summary>Runs the cases of a theory one by one, up to the first that fails.</summary>
-    private static string Run(TestFrameworkProxy xunit, Assembly tests, string test)
+    private static string Run(TestFrameworkProxy xunit, Assembly tests, string request)
     {
         bool hasPassed = false;
+        string[] parts = request.Split('#');
         using ITestFrameworkExecutor executor = xunit.GetExecutor(tests.GetName());
-        foreach (ITestCase testCase in Discover(xunit, tests, test))
+        foreach ((int number, ITestCase testCase) in Discover(xunit, tests, parts[0]).Index())
         {
+            if (parts is [_, var wanted] && wanted != $"{number}")
+            {
+                continue;
+            }
+
             Sink sink = new();
             executor.RunTests([testCase], sink, new DefaultOptions());
             IMessageSinkMessage[] messages = sink.TakeUntil<ITestAssemblyFinished>();
             if (messages.OfType<IFailureInformation>().FirstOrDefault() is { } failure)
             {
-                return $"{Failed}: {ExceptionUtility.CombineMessages(failure)} {ExceptionUtility.CombineStackTraces(failure)}";
+                return $"{Failed}{number}: {ExceptionUtility.CombineMessages(failure)} {ExceptionUtility.CombineStackTraces(failure)}";
             }
 
             hasPassed |= messages.OfType<ITestPassed>().Any();

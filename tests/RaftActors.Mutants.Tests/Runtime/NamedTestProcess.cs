@@ -47,6 +47,6 @@ internal sealed class NamedTestProcess(string folder, string project) : IDisposa
             project);
 
         // A test that keeps a seed of its own must not get the seed of this run.
-        return program.In(folder).With(TestSeed.Variable, null).Start();
+        return program.AsTestHost().In(folder).With(TestSeed.Variable, null).Start();
     }
 }

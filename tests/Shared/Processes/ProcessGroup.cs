@@ -78,7 +78,8 @@ internal class ProcessGroup(ITestOutputHelper? output) : IDisposable
     public async Task<string> LoggedAsync(int node, string text) => (await Poll.UntilAsync(
         () => Task.FromResult(LinesOf(node).FirstOrDefault(line => line.Contains(text, StringComparison.Ordinal))),
         line => line is not null,
-        what: $"node {node} logs '{text}'"))!;
+        what: $"node {node} logs '{text}'",
+        hasProgressed: WatchProgressOf(node)))!;
 
     /// <summary>Writes a step of the test to its output, with the time of the log.</summary>
     public void Note(string step) => output?.WriteLine($"{_clock.Elapsed.TotalSeconds,5:0.0} s  {step}");
@@ -97,6 +98,9 @@ internal class ProcessGroup(ITestOutputHelper? output) : IDisposable
             .Select(entry => $"{entry.Time.TotalSeconds,5:0.0} s  node {entry.Node}: {entry.Line}")));
         Folder.Dispose();
     }
+
+    /// <summary>See <see cref="TestProcess.WatchProgress"/>. Null if this group has not started the node.</summary>
+    protected Func<bool>? WatchProgressOf(int node) => RunsOf(node).LastOrDefault()?.WatchProgress();
 
     private void Log(int node, string line) => _log.Enqueue((_clock.Elapsed, node, line));
 }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Xunit;
@@ -10,6 +11,11 @@ namespace RaftActors.Tests.Shared.Processes;
 /// </summary>
 internal sealed class TestProcess : IDisposable
 {
+    private const int MaxLimitsOfWait = 5;
+
+    /// <summary>A process that computes for less within <see cref="Poll.Limit"/> is not just short of a core.</summary>
+    private static readonly TimeSpan MinProgress = TimeSpan.FromSeconds(3);
+
     private readonly TestProgram _program;
     private readonly Process _process;
     private readonly ProcessOutput _output;
@@ -49,6 +55,38 @@ internal sealed class TestProcess : IDisposable
 
     public string Errors => _errors.Text;
 
+    /// <summary>How long it has computed so far. Zero once it has exited.</summary>
+    public TimeSpan ProcessorTime
+    {
+        get
+        {
+            try
+            {
+                return HasExited ? TimeSpan.Zero : _process.TotalProcessorTime;
+            }
+            catch (Exception e) when (e is InvalidOperationException or Win32Exception)
+            {
+                return TimeSpan.Zero;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns a function for one wait of <see cref="Poll"/>, which tells whether the process is still at work. On a busy machine, a start
+    /// that computes for ten seconds can take minutes. A process that spins gets only a few more limits.
+    /// </summary>
+    public Func<bool> WatchProgress()
+    {
+        TimeSpan seen = ProcessorTime;
+        int limits = 0;
+        return () =>
+        {
+            TimeSpan before = seen;
+            seen = ProcessorTime;
+            return seen - before >= MinProgress && ++limits < MaxLimitsOfWait;
+        };
+    }
+
     public Task TypeAsync(string text) => _process.StandardInput.WriteAsync(text);
 
     /// <summary>The next line of its output. One call at a time.</summary>
@@ -72,7 +110,7 @@ internal sealed class TestProcess : IDisposable
     {
         try
         {
-            await Poll.UntilAsync(HoldsAsync, what: what);
+            await Poll.UntilAsync(HoldsAsync, holds => holds, what: what, hasProgressed: WatchProgress());
         }
         catch (TimeoutException e)
         {

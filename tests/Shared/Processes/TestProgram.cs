@@ -5,6 +5,8 @@ namespace RaftActors.Tests.Shared.Processes;
 /// <summary>A command line with its folder and environment. Every process of a test starts from one.</summary>
 internal sealed record TestProgram(params string[] Words)
 {
+    private const string YoungGeneration = "DOTNET_GCgen0size";
+
     /// <summary>The <c>dotnet</c> that runs the tests.</summary>
     public static string DotnetHost { get; } =
         Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } host ? host : "dotnet";
@@ -12,8 +14,9 @@ internal sealed record TestProgram(params string[] Words)
     /// <summary>Null for the folder of the test run.</summary>
     public string? Folder { get; private init; }
 
-    /// <summary>Changes to the inherited environment; null removes a variable.</summary>
-    public ImmutableDictionary<string, string?> Variables { get; private init; } = ImmutableDictionary<string, string?>.Empty;
+    /// <summary>Changes to the inherited environment; null removes a variable. A node collects its garbage as a user's does.</summary>
+    public ImmutableDictionary<string, string?> Variables { get; private init; } =
+        ImmutableDictionary<string, string?>.Empty.Add(YoungGeneration, null);
 
     /// <summary>How long a test waits for it to exit.</summary>
     public TimeSpan Limit { get; private init; } = TimeSpan.FromMinutes(5);
@@ -33,6 +36,9 @@ internal sealed record TestProgram(params string[] Words)
     public TestProgram With(string variable, string? value) => this with { Variables = Variables.SetItem(variable, value) };
 
     public TestProgram LongRunning(TimeSpan limit) => this with { Limit = limit };
+
+    /// <summary>For a program that runs tests or lives: 64 MiB for young objects, as the runner gives each test host.</summary>
+    public TestProgram AsTestHost() => With(YoungGeneration, "4000000");
 
     /// <summary>For builds: they do not inherit the test runner's MSBuild settings, and leave no build nodes running.</summary>
     public TestProgram AsBuild() => Environment.GetEnvironmentVariables().Keys.Cast<string>()

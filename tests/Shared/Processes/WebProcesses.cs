@@ -55,7 +55,8 @@ internal class WebProcesses(ITestOutputHelper? output) : ProcessGroup(output)
                     return await TrySendAsync(node, method, path);
                 },
                 reply => reply is not null && isExpected(reply),
-                what: $"node {node} answers {method} {path} as expected"))!;
+                what: $"node {node} answers {method} {path} as expected",
+                hasProgressed: WatchProgressOf(node)))!;
         }
         catch (TimeoutException e)
         {
