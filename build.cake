@@ -55,7 +55,7 @@ void Build(string what)
     if (!HasArgument("no-build")) Dotnet($"build {what} -c {configuration} -v quiet -nologo -clp:NoSummary");
 }
 
-// Builds the test projects that have a quick test, and what they refer to. Returns the names of the other test projects.
+// Builds the test projects that have a quick test, and what they refer to, such as the runner. Returns the names of the others.
 string[] BuildQuickTier()
 {
     const string SolutionFilter = "artifacts/quick.slnf";

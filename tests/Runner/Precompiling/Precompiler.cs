@@ -51,7 +51,8 @@ internal static partial class Precompiler
 
     // Not every library: the compiler does not finish LanguageExt.Core, and what few processes load costs less in the JIT.
     [GeneratedRegex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Microsoft\.Data\.Sqlite|Spectre"
-        + @"|SQLitePCLRaw|System\.(CommandLine|Configuration))(?!.*(Tests|Bench|Analyzers|Dcf|DistributedData|Sharding|TCK))")]
+        + @"|Microsoft\.EntityFrameworkCore|SQLitePCLRaw|System\.(CommandLine|Configuration))"
+        + @"(?!.*(Tests|Bench|Analyzers|Dcf|Design|DistributedData|Sharding|TCK))")]
     private static partial Regex Wanted();
 
     private static string PrecompiledFile(string hash) => Path.Combine(Folder, $"{hash}.dll");

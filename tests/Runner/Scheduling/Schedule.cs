@@ -7,8 +7,8 @@ internal sealed class Schedule
     private const double Cores = 2;
     private const double Jobs = 3;
 
-    /// <summary>A project of low priority gets about this share of that machine.</summary>
-    private const double LowPriorityShare = 0.25;
+    /// <summary>A project of low priority gets this share of that machine: Linux weighs it 335, and the other two 1,024.</summary>
+    private const double LowPriorityShare = 0.14;
 
     public Schedule(IEnumerable<ProjectTime> all, Shard shard)
     {
