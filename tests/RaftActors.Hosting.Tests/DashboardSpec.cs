@@ -96,6 +96,7 @@ public sealed class DashboardSpec
 
     // The client's request is what nginx sends for a bare proxy_pass: from loopback, for loopback, and without a further header.
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("Production", "/raft", HttpStatusCode.Forbidden)]
     [InlineData("Production", "/raft/events", HttpStatusCode.Forbidden)]
     [InlineData("Staging", "/anonymous", HttpStatusCode.Forbidden)]

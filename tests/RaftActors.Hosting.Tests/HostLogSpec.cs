@@ -41,6 +41,7 @@ public sealed class HostLogSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Every_line_from_start_to_stop_must_go_through_ILogger()
     {
         string[] printed = await RunAsync(
@@ -65,6 +66,7 @@ public sealed class HostLogSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Loggers_that_the_application_has_chosen_must_stay()
     {
         string[] printed = await RunAsync("--Logging:LogLevel:Default=None", "--Raft:Hocon=akka.loggers = [\"Akka.Event.DefaultLogger\"]");
@@ -73,6 +75,7 @@ public sealed class HostLogSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public Task Host_without_a_provider_must_keep_Akka_s_console() =>
         Host_must_lose_Akka_s_errors_only_if_it_says_so(BareHost.NoProvider, "[ERROR]");
 
@@ -93,6 +96,7 @@ public sealed class HostLogSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Starting_nodes_creating_streams_and_stopping_must_log_no_warning()
     {
         await using HostCluster cluster = new(

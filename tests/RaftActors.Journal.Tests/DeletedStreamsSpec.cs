@@ -65,6 +65,7 @@ public sealed class DeletedStreamsSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Members_that_come_and_go_must_keep_exactly_their_events_through_purges_restarts_and_stuck_segments()
     {
         int forgotten = 0;

@@ -9,7 +9,6 @@ using Xunit;
 namespace RaftActors.Journal.Tests;
 
 /// <summary>A stream that keeps next to nothing of its log in memory reads it back from whichever journal it has, while that is being written.</summary>
-[Trait("Tier", "Quick")]
 public sealed class StreamTailSpec : IDisposable
 {
     private readonly TestFolder _folder = new();

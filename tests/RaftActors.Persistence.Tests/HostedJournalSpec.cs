@@ -10,7 +10,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Persistence.Tests;
 
 /// <summary>Three hosts that are set up as the manual says.</summary>
-[Trait("Tier", "Quick")]
 public sealed class HostedJournalSpec
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

@@ -3,7 +3,6 @@ using Xunit.Abstractions;
 namespace RaftActors.Coordination.Tests.Simulation;
 
 /// <summary>Holders compete on three real voters in virtual time. RAFT_SEED repeats a run.</summary>
-[Trait("Tier", "Quick")]
 public sealed class LockSimulationSpec(ITestOutputHelper output)
 {
     [Fact]
@@ -11,7 +10,6 @@ public sealed class LockSimulationSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
-    [Trait("Tier", "Full")]
     public void Holders_must_never_overlap_in_a_long_run() => Run(TimeSpan.FromMinutes(10));
 
     private void Run(TimeSpan duration)

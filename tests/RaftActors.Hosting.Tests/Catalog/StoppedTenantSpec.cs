@@ -4,7 +4,6 @@ using RaftActors.Tests.Shared.Virtual;
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>A skip needs an answer from every member, so a tenant that has stopped must drop those that cannot give one.</summary>
-[Trait("Tier", "Quick")]
 [Collection(VirtualTime.Name)]
 public sealed class StoppedTenantSpec
 {

@@ -49,6 +49,7 @@ public sealed class CostSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Write_to_a_catalog_must_keep_its_budget()
     {
         await using MeteredCluster cluster = new(host => host.Services.AddRaftCatalog<Orders, Order>("orders"));
@@ -63,6 +64,7 @@ public sealed class CostSpec(ITestOutputHelper output)
 
     // The second shows what Akka.Persistence and its serializer cost with any journal.
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("persisted event", "")]
     [InlineData("event that is only serialized", CeilingJournal.PluginId)]
     public async Task Persisted_event_must_keep_its_budget(string kind, string journal)
@@ -77,6 +79,7 @@ public sealed class CostSpec(ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("transaction that writes", "UPDATE t1 SET number = number + 1 WHERE id = 1")]
     [InlineData("transaction that reads", "SELECT number FROM t1 WHERE id = 1")]
     public async Task Transaction_must_keep_its_budget_with_100_tables(string kind, string sql)

@@ -99,6 +99,7 @@ public sealed class TurnSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_host_that_stops_while_it_is_busy_must_not_hold_up_the_others(bool isLeader)
@@ -217,6 +218,7 @@ public sealed class TurnSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData($"{AddBlog} SAVEPOINT open")]
     [InlineData("CREATE TABLE extra (a); INSERT INTO extra VALUES (1)")]
     [InlineData("CREATE TEMP TABLE Blogs AS SELECT 'temporary' AS Name, 1 AS Id")]
@@ -322,6 +324,7 @@ public sealed class TurnSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task The_WAL_must_restart_although_a_turn_or_a_migration_goes_on(bool isMigration)
@@ -347,6 +350,7 @@ public sealed class TurnSpec
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_migration_that_waits_between_its_writes_must_not_hold_up_a_purge()
     {
         await using Blogs blogs = await new Blogs().StartAsync();

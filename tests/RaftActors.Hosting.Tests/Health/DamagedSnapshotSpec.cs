@@ -23,6 +23,7 @@ public sealed class DamagedSnapshotSpec
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Only_voter_must_fall_back_to_the_previous_snapshot()
     {
         await using HostCluster cluster = SupervisedNode.Cluster(1);

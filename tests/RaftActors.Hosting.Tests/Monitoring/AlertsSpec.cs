@@ -17,6 +17,7 @@ public sealed partial class AlertsSpec : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [PromtoolFact]
+    [Trait("Tier", "Full")]
     public Task Rules_must_pass_their_tests() => PromtoolAsync("test", "rules", Path.Combine(Folder, "alerts.test.yml"));
 
     [Fact]

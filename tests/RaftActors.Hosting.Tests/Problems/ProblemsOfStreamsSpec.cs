@@ -104,6 +104,7 @@ public sealed class ProblemsOfStreamsSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("once", "1")]
     [InlineData("prefixed", "1")]
     [InlineData("deposit", "-")]

@@ -145,6 +145,7 @@ public sealed class JournalSpec(JournalCluster cluster)
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(OnVoter)]
     [InlineData(SmallFrames)]
     public async Task Events_of_any_size_and_an_atomic_write_larger_than_an_entry_must_come_back(string node)

@@ -38,6 +38,7 @@ public sealed class SnapshotSpec(JournalCluster cluster)
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [MemberData(nameof(Nodes))]
     public async Task The_last_of_concurrent_saves_must_win_and_may_be_larger_than_an_entry(string node)
     {
@@ -87,6 +88,7 @@ public sealed class SnapshotSpec(JournalCluster cluster)
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_deletion_must_take_more_snapshots_than_one_step_does()
     {
         Incarnation actor = new(cluster[OnVoter]);

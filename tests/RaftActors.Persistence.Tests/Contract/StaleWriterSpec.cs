@@ -66,6 +66,7 @@ public sealed class StaleWriterSpec(JournalCluster cluster)
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Of_incarnations_that_race_on_all_nodes_one_must_win_and_hundreds_of_losers_harm_nobody()
     {
         Incarnation bystander = new(cluster[OnClient]);

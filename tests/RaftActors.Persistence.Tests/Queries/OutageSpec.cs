@@ -14,6 +14,7 @@ namespace RaftActors.Persistence.Tests.Queries;
 public sealed class OutageSpec
 {
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task In_an_outage_a_live_query_must_wait_and_everything_else_fail()
     {
         await using InProcessCluster cluster = new(1);

@@ -32,6 +32,7 @@ public sealed class HoconSpec : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("")]
     [InlineData(Local)]
     [InlineData("akka.remote.dot-netty.tcp.port = 0")]

@@ -24,6 +24,7 @@ public sealed class ShardingTimeoutsSpec
     /// </param>
     /// <param name="updating">The resulting timeout in seconds.</param>
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("PC", 10)]
     [InlineData("CP", 10)]
     [InlineData("CPP", 10)]

@@ -20,6 +20,7 @@ public sealed class ModelSpec : IDisposable
     private long _head;
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void The_journal_must_answer_like_a_list_of_events()
     {
         for (int round = 1; round <= 120; round++)
@@ -78,6 +79,7 @@ public sealed class ModelSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Malformed_commands_and_requests_must_be_rejected_and_stop_no_member()
     {
         byte[] record = Record(Content.Of([1]), "x");

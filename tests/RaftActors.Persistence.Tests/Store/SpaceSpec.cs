@@ -46,6 +46,7 @@ public sealed class SpaceSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Large_events_and_snapshots_must_free_their_parts_in_steps()
     {
         Content kept = _journal.Upload(3);
@@ -63,6 +64,7 @@ public sealed class SpaceSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void A_deletion_must_give_the_pages_back_on_all_members_without_further_commands()
     {
         _journal.Do(Write("a", 1, [Record(_journal.Upload(1000))]));
@@ -90,6 +92,7 @@ public sealed class SpaceSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void An_abandoned_upload_must_expire_after_an_hour()
     {
         (Content abandoned, Content slow) = (_journal.Upload(5), _journal.Upload(2));

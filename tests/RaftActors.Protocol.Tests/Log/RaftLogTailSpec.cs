@@ -53,6 +53,7 @@ public sealed class RaftLogTailSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -155,6 +155,7 @@ public sealed class FileComparisonSpec
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void No_order_of_starts_crashes_and_new_files_must_import_two_contents()
     {
         Random random = new(1);

@@ -23,6 +23,7 @@ public sealed class ClientViewSpec
     private static readonly StoreOptions OnDisk = TestStore.Options with { Vfs = null };
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(16, 10)]
     [InlineData(100_000, 10)]
     [InlineData(16, 1000)]

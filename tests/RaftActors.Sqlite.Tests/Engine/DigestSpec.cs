@@ -60,6 +60,7 @@ public sealed class DigestSpec
         [null, 1L, -5L, 2.0, 2.5, -0.0, 1e300, "", "3", "4.0", "text", new byte[] { 1 }, long.MaxValue];
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

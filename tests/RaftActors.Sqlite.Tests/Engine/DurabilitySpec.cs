@@ -24,6 +24,7 @@ public sealed class DurabilitySpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(Crash.Kill, false, 0)]
     [InlineData(Crash.PowerCut, false, 0)]
     [InlineData(Crash.PowerCutThatKeepsSomeWrites, false, 1)]

@@ -95,6 +95,7 @@ public sealed class UnappliedSqlSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Drawn_updates_and_rollbacks_must_keep_each_acknowledged_write()
     {
         Random random = new((int)_cluster.Seed);

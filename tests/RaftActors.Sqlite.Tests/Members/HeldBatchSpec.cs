@@ -81,6 +81,7 @@ public sealed class HeldBatchSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Emitted_events_must_stay_near_their_limit_when_they_become_larger()
     {
         using LocalCluster cluster = new(new LocalClusterOptions

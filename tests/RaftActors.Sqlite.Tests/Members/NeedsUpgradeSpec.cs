@@ -4,7 +4,6 @@ using RaftActors.TestKit;
 namespace RaftActors.Sqlite.Tests.Members;
 
 /// <summary>A member with an old build votes, whichever state it gets or finds, for every kind of state machine.</summary>
-[Trait("Tier", "Quick")]
 public sealed class NeedsUpgradeSpec
 {
     private static readonly NodeId Other = new(2);

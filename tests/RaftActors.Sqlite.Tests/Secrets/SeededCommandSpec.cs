@@ -36,6 +36,7 @@ public sealed class SeededCommandSpec
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public Task A_check_under_faults_must_repeat_the_seeds_of_the_log() =>
         StateMachineCheck.RunWithFaultsAsync(() => new Issuer(1, []), [new Issue(), new Issue(Later: true)], [new Issued()]);
 

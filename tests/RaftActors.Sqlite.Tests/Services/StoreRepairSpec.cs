@@ -83,6 +83,7 @@ public sealed partial class StoreRepairSpec
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Forced_recovery_must_keep_the_store_and_give_it_to_new_members()
     {
         await using ShopCluster cluster = await ShopCluster.StartedAsync<Shop>(3);

@@ -5,7 +5,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.StandIn;
 
 /// <summary>A connection that is used on two threads, as when a request is aborted. Virtual time cannot show these races.</summary>
-[Trait("Tier", "Quick")]
 public sealed class RacingThreadsSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
 {
     [Fact]

@@ -12,6 +12,7 @@ public sealed class CheckerPropertySpec(ITestOutputHelper output)
     private readonly int _seed = TestSeed.Fresh();
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("register")]
     [InlineData("unique")]
     [InlineData("kv")]

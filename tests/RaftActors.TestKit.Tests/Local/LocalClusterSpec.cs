@@ -284,6 +284,7 @@ public sealed class LocalClusterSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(0, 10)]
     [InlineData(10, 10)]
     public void Random_faults_must_lose_nothing(int first, int count)

@@ -3,7 +3,6 @@ using RaftActors.Protocol;
 namespace RaftActors.TestKit.Tests.Local;
 
 /// <summary>A busy leader sends at once only to a quorum. What that costs a client when a member of that quorum stalls.</summary>
-[Trait("Tier", "Quick")]
 public sealed class StalledFollowerSpec
 {
     private static readonly TimeSpan Hop = TimeSpan.FromMilliseconds(0.1);

@@ -209,6 +209,7 @@ public sealed class FailedCommandSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("zone", "TimeZoneNotFoundException")]
     [InlineData("protobuf", "InvalidProtocolBufferException")]
     [InlineData("capacity", "OutOfMemoryException")]

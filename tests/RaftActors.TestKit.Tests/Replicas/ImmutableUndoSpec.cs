@@ -16,6 +16,7 @@ public sealed class ImmutableUndoSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(typeof(Scalar), true)]
     [InlineData(typeof(Records), true)]
     [InlineData(typeof(NestedCollections), true)]

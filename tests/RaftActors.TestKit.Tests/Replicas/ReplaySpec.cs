@@ -12,6 +12,7 @@ public sealed class ReplaySpec
     private readonly Dictionary<NodeId, Func<Wallet>> _deployed = [];
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("plain", 1, false)]
     [InlineData("plain", 3, true)]
     [InlineData("saved", 1, true)]
@@ -113,6 +114,7 @@ public sealed class ReplaySpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("saved", "renamed")]
     [InlineData("saved", "retyped")]
     [InlineData("saved", "reduced")]

@@ -12,6 +12,7 @@ public sealed class HeldLogSpec
     private readonly List<string> _lines = [];
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Position_must_outlive_every_founder_and_be_given_up_when_its_reader_moves()
     {
         using LocalCluster cluster = Open(1, $"{NoReserve}, snapshot-block-bytes = 64KiB");

@@ -10,6 +10,7 @@ namespace RaftActors.TestKit.Tests.Tables;
 public sealed class MovingReaderSpec
 {
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]

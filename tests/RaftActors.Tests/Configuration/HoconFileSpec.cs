@@ -147,6 +147,7 @@ public sealed class HoconFileSpec : IDisposable
     };
 
     [Theory]
+    [Trait("Tier", "Full")]
     [MemberData(nameof(Excesses))]
     public async Task What_no_configuration_needs_must_be_refused(string what, string text)
     {
@@ -156,6 +157,7 @@ public sealed class HoconFileSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Long_files_must_be_read()
     {
         StringBuilder text = new("first.d = 1\n");

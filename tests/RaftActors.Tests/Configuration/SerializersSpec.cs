@@ -15,6 +15,7 @@ public sealed class SerializersSpec
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(30);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task System_created_with_them_must_have_every_serializer_that_the_extension_adds()
     {
         using ActorSystem created = ActorSystem.Create("created", RaftSettings.Serializers().WithFallback(TestConfig.Fast));

@@ -238,6 +238,7 @@ public sealed class ConsensusThreadsSpec : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Threads_that_find_nothing_left_stay_for_what_comes_next()
     {
         const int Rounds = 5_000;

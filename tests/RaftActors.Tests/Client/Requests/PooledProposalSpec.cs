@@ -237,6 +237,7 @@ public sealed class PooledProposalSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(false, "raft-actors.dispatchers.user-code")]
     [InlineData(true, "raft-actors.dispatchers.user-code")]
     [InlineData(true, "raft-actors.dispatchers.consensus")]

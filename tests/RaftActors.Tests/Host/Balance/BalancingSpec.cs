@@ -5,7 +5,6 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Host.Balance;
 
 /// <summary>The balancer, with its actors, costs clients no failed write and no stall, whatever state its target is in.</summary>
-[Trait("Tier", "Quick")]
 public sealed class BalancingSpec
 {
     private const int Streams = 12;

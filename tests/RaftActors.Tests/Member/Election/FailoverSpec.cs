@@ -9,6 +9,7 @@ namespace RaftActors.Tests.Members.Election;
 public sealed class FailoverSpec
 {
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(3, 1, false)]
     [InlineData(3, 20, false)]
     [InlineData(3, 20, true)]
@@ -104,6 +105,7 @@ public sealed class FailoverSpec
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(3, 1, false, 1150)]
     [InlineData(5, 1, false, 1150)]
     [InlineData(3, 20, false, 1150)]

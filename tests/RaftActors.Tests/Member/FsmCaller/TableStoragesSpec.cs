@@ -5,7 +5,6 @@ using RaftActors.Features.Tables;
 namespace RaftActors.Tests.Members.FsmCaller;
 
 /// <summary>The same entries give the same tables in memory and on disk, however they are batched and whatever a crash loses.</summary>
-[Trait("Tier", "Quick")]
 public sealed class TableStoragesSpec
 {
     private const int Entries = 2500;

@@ -29,6 +29,7 @@ public sealed class BadCertificateSpec : IAsyncLifetime
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData("closes")]
     [InlineData("says nothing")]
     [InlineData("has a foreign certificate")]

@@ -5,7 +5,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Tests.Network.Remoting;
 
 /// <summary>A node that comes back as a new process while the others try to reach it.</summary>
-[Trait("Tier", "Quick")]
 public sealed class ReturningNodeSpec
 {
     private const int Returns = 40;

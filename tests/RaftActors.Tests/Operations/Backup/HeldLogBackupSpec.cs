@@ -121,6 +121,7 @@ public sealed class HeldLogBackupSpec
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_follower_that_loses_held_commands_during_its_backup_must_fail_it()
     {
         await using BackupSite site = new();

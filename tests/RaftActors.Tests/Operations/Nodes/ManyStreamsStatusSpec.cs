@@ -7,7 +7,6 @@ using RaftActors.Tests.Support;
 namespace RaftActors.Tests.Operations.Nodes;
 
 /// <summary>The status of more streams than fit into one frame.</summary>
-[Trait("Tier", "Quick")]
 [Collection(Alone.Name)]
 public sealed class ManyStreamsStatusSpec
 {

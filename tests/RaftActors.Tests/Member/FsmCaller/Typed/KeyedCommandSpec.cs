@@ -72,6 +72,7 @@ public sealed class KeyedCommandSpec(Codecs codecs) : IClassFixture<Codecs>
     }
 
     [Theory]
+    [Trait("Tier", "Full")]
     [InlineData(true)]
     [InlineData(false)]
     public void Other_value_must_not_pass_for_an_earlier_form(bool hasOutline)
