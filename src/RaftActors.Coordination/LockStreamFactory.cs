@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Akka.Actor;
 using RaftActors.Coordination.Table;
 
 namespace RaftActors.Coordination;
 
 /// <summary>The <c>state-machine</c> of the lock stream in the configuration of <c>raftactors node</c>: see config/locks.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LockStreamFactory : IStateMachineFactory
+internal sealed class LockStreamFactory : IStateMachineFactory
 {
     /// <inheritdoc/>
     public IStateMachine Create(StreamId stream, ExtendedActorSystem system) => stream == LockStateMachine.StreamId

@@ -6,6 +6,7 @@ using Akka.Dispatch.MessageQueues;
 using Akka.Event;
 using RaftActors.Hosting.Logs;
 using RaftActors.Hosting.Starting;
+using RaftActors.Internal.Network.Remoting;
 using RaftActors.Remoting;
 
 namespace RaftActors.Hosting;

@@ -5,6 +5,7 @@ using Akka.Hosting;
 using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Network.Remoting;
 using RaftActors.Remoting;
 
 namespace RaftActors.Hosting;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using RaftActors.Configuration;
@@ -11,8 +10,7 @@ using RaftActors.Transport;
 namespace RaftActors.Hosting;
 
 /// <summary>For libraries that build a plugin on a stream, as RaftActors.Coordination and RaftActors.Persistence do.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RaftPluginExtensions
+internal static class RaftPluginExtensions
 {
     // Without it, a quarantine between the application's actors would cut this node's calls too.
     private static readonly string Adapter = $$"""
@@ -27,7 +25,6 @@ public static class RaftPluginExtensions
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="tls">Mutual TLS with certificates, or null.</param>
     /// <param name="secret">The nodes' <see cref="RaftNodeOptions.Secret"/>, or null.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static AkkaConfigurationBuilder WithRaftRemoting(this AkkaConfigurationBuilder builder, RaftTlsOptions? tls, string? secret)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -47,7 +44,6 @@ public static class RaftPluginExtensions
     /// <param name="section">The configuration.</param>
     /// <param name="options">The object to fill.</param>
     /// <exception cref="RaftConfigurationException">A key is unknown, or a value has the wrong form.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static void BindRaftOptions(this IConfiguration section, object options)
     {
         ArgumentNullException.ThrowIfNull(section);

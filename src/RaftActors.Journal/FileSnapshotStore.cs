@@ -1,6 +1,5 @@
 // The base class says nothing about null; what it expects is in the documentation of each method.
 #nullable disable
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -22,8 +21,7 @@ namespace RaftActors.Journal;
 /// The base class passes tokens that are cancelled after <c>circuit-breaker.call-timeout</c>. They are ignored: a file that is being
 /// written is completed, and the caller has had its timeout by then.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FileSnapshotStore : SnapshotStore
+internal sealed class FileSnapshotStore : SnapshotStore
 {
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
     private readonly ILoggingAdapter _log = Context.GetLogger();

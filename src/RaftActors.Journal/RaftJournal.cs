@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 
@@ -34,8 +33,7 @@ public static class RaftJournal
 /// Adds <see cref="RaftJournal.DefaultConfig"/> as a fallback to the configuration of an actor system, for applications that are configured
 /// by a file alone: <c>akka.extensions = ["RaftActors.Journal.RaftJournalExtension, RaftActors.Journal"]</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RaftJournalExtension : ExtensionIdProvider<RaftJournalDefaults>
+internal sealed class RaftJournalExtension : ExtensionIdProvider<RaftJournalDefaults>
 {
     /// <inheritdoc/>
     public override RaftJournalDefaults CreateExtension(ExtendedActorSystem system)
@@ -47,8 +45,7 @@ public sealed class RaftJournalExtension : ExtensionIdProvider<RaftJournalDefaul
 }
 
 /// <summary>Marks an actor system whose configuration has the defaults of this package.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RaftJournalDefaults : IExtension
+internal sealed class RaftJournalDefaults : IExtension
 {
     internal RaftJournalDefaults()
     {

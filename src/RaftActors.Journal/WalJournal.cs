@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -24,8 +23,7 @@ namespace RaftActors.Journal;
 /// It implements the journal protocol directly. <see cref="AsyncWriteJournal"/> sends every answer through an actor on another dispatcher,
 /// which wakes two more threads for each write. The streams of a node write together, through an <see cref="IWriteGroup"/>.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
+internal sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
 {
     /// <summary>
     /// The request message for the persistence ids that have events. The runtime sends it to find out whose log this is. It is a string,

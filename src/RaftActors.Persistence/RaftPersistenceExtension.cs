@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 
 namespace RaftActors.Persistence;
@@ -7,7 +6,6 @@ namespace RaftActors.Persistence;
 /// Adds the plugins' defaults, and starts this node's member of the journal if it is a voter:
 /// <c>akka.extensions = ["RaftActors.Persistence.RaftPersistenceExtension, RaftActors.Persistence"]</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftPersistenceExtension : ExtensionIdProvider<RaftPersistence>
 {
     /// <inheritdoc/>

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// A rule of the protocol does not hold on this member: its journal is damaged, a peer has lost acknowledged data, or
 /// there is a defect. The core must not be stepped again; the member stops and recovers from its journal.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class InvariantViolationException : InvalidOperationException
+internal sealed class InvariantViolationException : InvalidOperationException
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="rule">What should have held.</param>

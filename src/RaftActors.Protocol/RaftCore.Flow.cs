@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 // Flow control: the entries in memory, reads of older ones from the journal, and the state machine's backlog.
-public sealed partial class RaftCore
+internal sealed partial class RaftCore
 {
     /// <summary>The first index whose entry is in memory. Earlier entries of the log are only in the journal.</summary>
     public LogIndex FirstInMemory => _state.Log.FirstInMemory;

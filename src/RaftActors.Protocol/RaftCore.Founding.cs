@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 // How this member's history began, and which other histories it has met.
-public sealed partial class RaftCore
+internal sealed partial class RaftCore
 {
     /// <summary>The founding record; null while an empty member asks the listed nodes, or waits for a leader to add it.</summary>
     public Founding? Founding => _state.Founding;

@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 // Whether this member should lead, and whether another one could take over.
-public sealed partial class RaftCore
+internal sealed partial class RaftCore
 {
     /// <summary>How well this member could serve as leader: fit, impaired or stopped.</summary>
     public Fitness Fitness => _state.Fitness;

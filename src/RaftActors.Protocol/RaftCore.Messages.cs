@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 // Messages from other members.
-public sealed partial class RaftCore
+internal sealed partial class RaftCore
 {
     /// <summary>
     /// Validates a message from a peer, and passes it to <see cref="Handle"/> if the sender shares this member's history: the same first

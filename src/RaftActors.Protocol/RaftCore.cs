@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace RaftActors.Protocol;
 /// the effects that the runtime has to carry out. The same state and the same input give the same effects. Not thread-safe: the member's
 /// node actor owns the core and makes all calls.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class RaftCore
+internal sealed partial class RaftCore
 {
     /// <summary>All protocol state of this member. The other components of the core share it, and emit their effects through it.</summary>
     private readonly RaftState _state;

@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// The settings of one member's <see cref="RaftCore"/>: everything that it needs besides the contents of its journal. Immutable.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RaftOptions
+internal sealed record RaftOptions
 {
     /// <summary>The default of <see cref="ReservedEntries"/>: how many entries a compaction keeps for peers that lag a little.</summary>
     internal const int DefaultReservedEntries = 10_000;

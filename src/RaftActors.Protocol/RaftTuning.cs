@@ -74,7 +74,7 @@ public sealed record RaftTuning
     /// <summary>Returns a validated copy of the options with these changes.</summary>
     /// <param name="options">The options.</param>
     /// <exception cref="ArgumentException">A value is invalid.</exception>
-    public RaftOptions ApplyTo(RaftOptions options)
+    internal RaftOptions ApplyTo(RaftOptions options)
     {
         RaftOptions tuned = options with
         {

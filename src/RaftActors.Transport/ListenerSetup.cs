@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Actor.Setup;
@@ -10,7 +9,6 @@ namespace RaftActors.Transport;
 /// A free port that <see cref="TcpTransport"/> takes over instead of binding one. So the operating system can choose a port that the
 /// actor system's configuration has to name, and no other process can take it in between.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ListenerSetup : Setup, IDisposable
 {
     /// <summary>Opens the port.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -19,7 +18,6 @@ namespace RaftActors.Transport;
 /// Carries Akka.Remote over TCP or TLS. It replaces Akka's own transport, and has the same wire format. Enabled by
 /// <see cref="RaftTransport.Config"/>, and created by Akka.Remote.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TcpTransport : Akka.Remote.Transport.Transport
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);

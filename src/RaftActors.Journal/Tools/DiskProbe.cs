@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using RaftActors.Journal.Wal;
 
@@ -16,8 +15,7 @@ namespace RaftActors.Journal;
 /// <param name="P99Ms">The 99th percentile, in ms.</param>
 /// <param name="MaxMs">The maximum, in ms.</param>
 /// <param name="SlowPerSecond">How many per second took longer than <see cref="DiskProbe.Slow"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DiskProbeResult(int Writers, int Bytes, bool PastTheCache, double SyncsPerSecond, double P50Ms, double P99Ms, double MaxMs, double SlowPerSecond);
+internal sealed record DiskProbeResult(int Writers, int Bytes, bool PastTheCache, double SyncsPerSecond, double P50Ms, double P99Ms, double MaxMs, double SlowPerSecond);
 
 /// <summary>
 /// Measures how long a small write and its sync take in a folder, which is the lower bound for a durable write of a stream. It does only
@@ -27,8 +25,7 @@ public sealed record DiskProbeResult(int Writers, int Bytes, bool PastTheCache, 
 /// Several writers simulate several nodes on one disk. Each has a file of 16 MiB or of 64 writes, whichever is more, which is removed
 /// afterwards. Thread-safe; concurrent probes affect each other's results.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DiskProbe
+internal static class DiskProbe
 {
     /// <summary>The size of a block; write sizes are rounded up to a multiple of it.</summary>
     public const int BlockSize = BlockWriter.Block;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using RaftActors.Journal.Storage;
 using RaftActors.Journal.Wal;
@@ -16,8 +15,7 @@ namespace RaftActors.Journal;
 /// <param name="Manifest">Of an event; the text of a name.</param>
 /// <param name="Timestamp">Of an event, UTC.</param>
 /// <param name="Bytes">Length of an event's payload.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record JournalRecord(
+internal sealed record JournalRecord(
     string File, long Offset, ulong Lsn, string Kind, string PersistenceId, long SequenceNr, int SerializerId, string Manifest, DateTime Timestamp, int Bytes);
 
 /// <summary>What a log holds.</summary>
@@ -29,8 +27,7 @@ public sealed record JournalRecord(
 /// <param name="UsedBytes">Bytes of all records.</param>
 /// <param name="NextLsn">Number that the next record will have.</param>
 /// <param name="TornTail">The write at the end that a crash cut off, as file and offset; null when there is none. The next start drops it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record JournalReport(
+internal sealed record JournalReport(
     int Segments, long Records, int PersistenceIds, long Events, long LiveBytes, long UsedBytes, ulong NextLsn, string? TornTail)
 {
     /// <summary>The persistence ids, in no order.</summary>
@@ -41,12 +38,10 @@ public sealed record JournalReport(
 /// <param name="Damage">What was wrong; null when nothing was, and then nothing was changed.</param>
 /// <param name="MovedTo">The folder with the damaged segment as it was and all later segments.</param>
 /// <param name="LostRecords">Intact records after the damage, which are no longer in the log.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record JournalRepair(string? Damage, string? MovedTo, long LostRecords);
+internal sealed record JournalRepair(string? Damage, string? MovedTo, long LostRecords);
 
 /// <summary>Reads, checks and repairs the files of a log that no process has open.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class JournalTool
+internal static class JournalTool
 {
     /// <summary>Calls <paramref name="visit"/> for every record, in order.</summary>
     /// <exception cref="JournalException">The log is in use, or damaged; the records before the damage were visited.</exception>

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

@@ -8,6 +8,7 @@ using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Operations.Admission;
 using RaftActors.Protocol;
 using RaftActors.Remoting;

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

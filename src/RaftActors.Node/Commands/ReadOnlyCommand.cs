@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Node.Commands;
 

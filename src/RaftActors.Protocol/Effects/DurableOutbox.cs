@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -11,8 +9,7 @@ namespace RaftActors.Protocol;
 /// A message that waits for an earlier write overtakes one that waits for a later write. For example, the reply to a heartbeat needs only
 /// the term on disk, not the entries that are being written. Replies carry tokens, so their order does not matter.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DurableOutbox
+internal sealed class DurableOutbox
 {
     /// <summary>The replies that wait for the journal, ordered by the write that they need, and then by arrival.</summary>
     private readonly PriorityQueue<Held, (JournalMark Mark, long Order)> _held = new();

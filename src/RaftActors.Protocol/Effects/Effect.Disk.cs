@@ -1,6 +1,6 @@
 namespace RaftActors.Protocol;
 
-public abstract partial record Effect
+internal abstract partial record Effect
 {
     /// <summary>
     /// Reports that a leader's own journal write has taken a quarter of a heartbeat interval or more. The runtime judges the disk by the

@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 // Streams that must not mix.
-public abstract partial record Effect
+internal abstract partial record Effect
 {
     /// <summary>It is certain now to which stream this member belongs; its frames say so from now on.</summary>
     /// <param name="Identity">The identity of the stream.</param>

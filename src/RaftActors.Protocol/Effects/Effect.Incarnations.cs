@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 // Members that lost their journals.
-public abstract partial record Effect
+internal abstract partial record Effect
 {
     /// <summary>
     /// A member is another incarnation than the one that belongs to the stream: it lost its journal. Its messages are ignored until it is

@@ -1,6 +1,6 @@
 namespace RaftActors.Protocol;
 
-public abstract partial record Effect
+internal abstract partial record Effect
 {
     /// <summary>
     /// The member has quiesced: it neither sends nor expects heartbeats. Watch these peers for it (<see cref="QuiescenceWatch"/>) until

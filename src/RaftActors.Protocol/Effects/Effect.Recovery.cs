@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 // Forced recovery.
-public abstract partial record Effect
+internal abstract partial record Effect
 {
     /// <summary>A forced recovery is on this member's disk; it campaigns now, and adds the other survivors when it leads.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.ForceRecovery"/>.</param>

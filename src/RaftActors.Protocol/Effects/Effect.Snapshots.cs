@@ -1,6 +1,6 @@
 namespace RaftActors.Protocol;
 
-public abstract partial record Effect
+internal abstract partial record Effect
 {
     /// <summary>
     /// A peer needs entries that the log no longer holds: read the snapshot block by block, each with <see cref="RaftInput.SnapshotBlockRead"/>, guided by

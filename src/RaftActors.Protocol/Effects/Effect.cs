@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace RaftActors.Protocol;
 /// write is not returned before that write is durable (<see cref="DurableOutbox"/>), so whatever <see cref="RaftCore.Step"/> returns may be
 /// done at once.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract partial record Effect
+internal abstract partial record Effect
 {
     /// <summary>Keeps other assemblies from adding kinds of effects.</summary>
     private protected Effect()
@@ -220,8 +217,7 @@ public enum PauseOutcome : byte
 }
 
 /// <summary>Why a proposal was certainly not accepted.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ProposalRefusal : byte
+internal enum ProposalRefusal : byte
 {
     /// <summary>This member does not lead.</summary>
     NotLeader = 0,

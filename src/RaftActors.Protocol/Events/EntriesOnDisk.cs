@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -11,5 +9,4 @@ namespace RaftActors.Protocol;
 /// <param name="First">The first index.</param>
 /// <param name="Last">The last index.</param>
 /// <param name="Bytes">How many bytes their batches have.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EntriesOnDisk(Term Term, LogIndex First, LogIndex Last, long Bytes) : RaftEvent;
+internal sealed record EntriesOnDisk(Term Term, LogIndex First, LogIndex Last, long Bytes) : RaftEvent;

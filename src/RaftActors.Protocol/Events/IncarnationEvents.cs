@@ -1,11 +1,8 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>A member whose journal named no incarnation has taken this one. Written before it sends any message.</summary>
 /// <param name="Incarnation">Above 0; see <see cref="RaftOptions.Incarnation"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record IncarnationTaken(ulong Incarnation) : RaftEvent
+internal sealed record IncarnationTaken(ulong Incarnation) : RaftEvent
 {
     /// <summary>How the history of this incarnation began; null while that is open. The event is repeated once it is known.</summary>
     public Founding? Founding { get; init; }
@@ -20,5 +17,4 @@ public sealed record IncarnationTaken(ulong Incarnation) : RaftEvent
 /// When its tenure began (<see cref="StreamMembership.JoinedAt"/>): a member that is removed and added again begins another.
 /// </param>
 /// <param name="Incarnation">Above 0.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MemberMet(NodeId Member, EntryId Joined, ulong Incarnation) : RaftEvent;
+internal sealed record MemberMet(NodeId Member, EntryId Joined, ulong Incarnation) : RaftEvent;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
@@ -15,8 +14,7 @@ namespace RaftActors.Protocol;
 /// <param name="Base">The last entry that the log no longer holds; not after the snapshot.</param>
 /// <param name="Last">The last entry of the log when this was written; recovery checks it.</param>
 /// <param name="State">Term and vote when this was written.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogCompacted(SnapshotInfo Snapshot, EntryId Base, EntryId Last, TermState State) : RaftEvent
+internal sealed record LogCompacted(SnapshotInfo Snapshot, EntryId Base, EntryId Last, TermState State) : RaftEvent
 {
     /// <summary>This member's incarnation; 0 when it has none.</summary>
     public ulong Incarnation { get; init; }

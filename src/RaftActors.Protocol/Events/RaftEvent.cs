@@ -1,19 +1,15 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// A change of a member's durable state, as it is stored in the journal. A start replays the events through the same method that applied
 /// them first. They are a public, extend-only format.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record RaftEvent;
+internal abstract record RaftEvent;
 
 /// <summary>The durable part of an election: the current term, and whom this member voted for in it.</summary>
 /// <param name="Term">The term entered.</param>
 /// <param name="VotedFor">The vote cast in that term; <see cref="NodeId.None"/> while there is none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
+internal sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
 {
     /// <summary>The state before the first election: term 0, and no vote.</summary>
     public static TermState Initial { get; } = new(Term.Zero, NodeId.None);
@@ -50,5 +46,4 @@ public sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
 /// index on: a journal can delete only a prefix, so removing a suffix has to be part of an event.
 /// </summary>
 /// <param name="Batch">The entries.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EntriesAppended(EntryBatch Batch) : RaftEvent;
+internal sealed record EntriesAppended(EntryBatch Batch) : RaftEvent;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -8,11 +6,9 @@ namespace RaftActors.Protocol;
 /// </summary>
 /// <param name="State">The new generation, its first term, and this member's own vote.</param>
 /// <param name="Batch">The membership, after the last entry that this member had.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RecoveryForced(TermState State, EntryBatch Batch) : RaftEvent;
+internal sealed record RecoveryForced(TermState State, EntryBatch Batch) : RaftEvent;
 
 /// <summary>A forced recovery has excluded this member. It never takes part again.</summary>
 /// <param name="Generation">The generation of the others.</param>
 /// <param name="By">The member that reported it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MemberFenced(Generation Generation, NodeId By) : RaftEvent;
+internal sealed record MemberFenced(Generation Generation, NodeId By) : RaftEvent;

@@ -1,6 +1,6 @@
 namespace RaftActors.Protocol;
 
-public abstract partial record RaftInput
+internal abstract partial record RaftInput
 {
     /// <summary>Returns the entries that <see cref="Effect.ReadEntries"/> has requested from the journal.</summary>
     /// <param name="Ticket">The number of the read, from the effect that requested it.</param>

@@ -1,6 +1,6 @@
 namespace RaftActors.Protocol;
 
-public abstract partial record RaftInput
+internal abstract partial record RaftInput
 {
     /// <summary>
     /// A peer that is watched (<see cref="Effect.Quiesced"/>) has been silent for the minimum election timeout. Or, at an active member, the

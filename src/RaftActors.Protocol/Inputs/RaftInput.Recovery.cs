@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace RaftActors.Protocol;
 
 // Forced recovery (braft: reset_peers; DCF: dcf_set_work_mode).
-public abstract partial record RaftInput
+internal abstract partial record RaftInput
 {
     /// <summary>
     /// The majority is permanently lost: continue from this member's log. Answered by <see cref="Effect.RecoveryDone"/> when it is on disk,

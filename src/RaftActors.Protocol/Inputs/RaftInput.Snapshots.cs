@@ -1,6 +1,6 @@
 namespace RaftActors.Protocol;
 
-public abstract partial record RaftInput
+internal abstract partial record RaftInput
 {
     /// <summary>
     /// A snapshot of the state machine is on disk, described by <see cref="RaftCore.DescribeSnapshot"/>. The log that it covers may be

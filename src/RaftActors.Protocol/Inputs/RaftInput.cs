@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// An event that the runtime passes to <see cref="RaftCore.Step"/>: a message, a timer, a request or a confirmation. A core changes in no
 /// other way.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract partial record RaftInput
+internal abstract partial record RaftInput
 {
     /// <summary>Starts the member, once: it becomes a follower and starts its election timer.</summary>
     public sealed record Start : RaftInput;
@@ -151,8 +148,7 @@ public abstract partial record RaftInput
 }
 
 /// <summary>The core's timers. The core starts and stops them through effects, and the runtime runs them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RaftTimer : byte
+internal enum RaftTimer : byte
 {
     /// <summary>
     /// The election timeout has passed without contact with a leader: ask for a pre-vote (Raft paper section 5.2, randomized).

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections;
-using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
@@ -15,7 +14,6 @@ namespace RaftActors.Protocol;
 /// belong to a later version and are refused. Flag 1 of the header marks a gap: the batch holds one no-op or membership, whose key is the
 /// number of indexes that are left out before it.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EntryBatch : IEnumerable<LogEntry>
 {
     /// <summary>The size in bytes of a batch's header, which precedes its first entry.</summary>
@@ -112,7 +110,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// The batch in compressed form, for journals and for peers that can read it; null if compression was not tried. The runtime may set it
     /// before it shares the batch with other threads. A batch that was sliced or merged from others has none.
     /// </summary>
-    public PackedBatch? Packed { get; set; }
+    internal PackedBatch? Packed { get; set; }
 
     /// <summary>Encodes entries with the indexes from <paramref name="firstIndex"/> on.</summary>
     /// <param name="term">The leader's term, greater than 0.</param>
@@ -121,7 +119,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <param name="room">Bytes to leave free before the batch, for <see cref="TryTakeRoom"/>.</param>
     /// <exception cref="ArgumentException">No entries, or a term or index that no entry can have.</exception>
     /// <exception cref="OverflowException">The encoded batch would exceed 2 GiB.</exception>
-    public static EntryBatch Create(Term term, LogIndex firstIndex, ReadOnlySpan<ProposedEntry> entries, int room = 0)
+    internal static EntryBatch Create(Term term, LogIndex firstIndex, ReadOnlySpan<ProposedEntry> entries, int room = 0)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(room);
         if (entries.IsEmpty || term.Value <= 0 || firstIndex.Value <= 0)
@@ -159,7 +157,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <param name="index">The index of the entry; <paramref name="firstIndex"/> for no gap.</param>
     /// <param name="entry">A no-op or a membership.</param>
     /// <exception cref="ArgumentException">Another kind of entry, or a term or index that no entry can have.</exception>
-    public static EntryBatch AfterGap(Term term, LogIndex firstIndex, LogIndex index, ProposedEntry entry)
+    internal static EntryBatch AfterGap(Term term, LogIndex firstIndex, LogIndex index, ProposedEntry entry)
     {
         if (index < firstIndex || !MayEndGap(entry.Kind))
         {
@@ -200,7 +198,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     }
 
     /// <summary>Returns the size in bytes of an entry in a batch: its header, its optional key and session, and its data.</summary>
-    public static int EncodedSize(in ProposedEntry entry) =>
+    internal static int EncodedSize(in ProposedEntry entry) =>
         checked(EntryHeaderSize + (entry.Key != 0 ? 8 : 0) + (entry.SessionId != 0 ? 16 : 0) + entry.Data.Length);
 
     /// <summary>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,11 +5,9 @@ namespace RaftActors.Protocol;
 /// write-ahead log, which do not reference each other, and is not meant for applications. The group is sent as a message to the journal's
 /// actor, which then takes the writes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IWriteGroup
+internal interface IWriteGroup
 {
     /// <summary>One atomic write. Unless <see cref="Written"/> is called, no further write of its writer follows.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public interface IWrite
     {
         /// <summary>The persistence ID under which the events are stored.</summary>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>One entry of a log, as a view into the batch that carries it.</summary>
@@ -9,7 +7,6 @@ namespace RaftActors.Protocol;
 /// <param name="SessionId">The client session of an exactly-once command; 0 when there is none.</param>
 /// <param name="SessionSerial">The command's serial number within its session.</param>
 /// <param name="Data">The user's bytes. They stay valid as long as the batch does.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogEntry(
     EntryId Id,
     EntryKind Kind,

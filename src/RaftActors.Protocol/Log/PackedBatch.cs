@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// An <see cref="EntryBatch"/> in compressed form, created once for journals and peers. The core carries it and does not look inside.
 /// </summary>
 /// <param name="bytes">The compressed batch, as it is stored and sent.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PackedBatch(ReadOnlyMemory<byte> bytes)
+internal sealed class PackedBatch(ReadOnlyMemory<byte> bytes)
 {
     /// <summary>Marks a batch that does not compress, so that nobody tries again.</summary>
     public static PackedBatch None { get; } = new(default);

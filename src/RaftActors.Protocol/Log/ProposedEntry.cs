@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>An entry that a client proposes, before it has a log index.</summary>
@@ -8,8 +6,7 @@ namespace RaftActors.Protocol;
 /// <param name="Key">Carried along, see <see cref="LogEntry.Key"/>.</param>
 /// <param name="SessionId">See <see cref="LogEntry.SessionId"/>.</param>
 /// <param name="SessionSerial">See <see cref="LogEntry.SessionSerial"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ProposedEntry(
+internal readonly record struct ProposedEntry(
     EntryKind Kind,
     ReadOnlyMemory<byte> Data,
     ulong Key = 0,

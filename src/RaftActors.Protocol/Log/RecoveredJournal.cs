@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// What a journal holds, as the constructor of <see cref="RaftCore"/> takes it, without the bytes of older entries: a start needs no more memory than the tail that the core keeps.
 /// Memberships and gaps keep their bytes, because the core has to know all of them.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RecoveredJournal
+internal sealed class RecoveredJournal
 {
     private readonly List<RaftEvent> _old = [];
     private readonly Queue<RaftEvent> _tail = new();

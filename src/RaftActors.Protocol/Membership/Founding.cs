@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -12,5 +10,4 @@ namespace RaftActors.Protocol;
 /// True when <paramref name="Membership"/> is the founding membership. False when an older release founded the stream and did not keep it.
 /// </param>
 /// <param name="Joins">True when this node is no founder: it takes part once a leader has added it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Founding(NodeId Node, StreamMembership Membership, bool IsExact, bool Joins);
+internal sealed record Founding(NodeId Node, StreamMembership Membership, bool IsExact, bool Joins);

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>What an empty member tells the other founders about the file that it would found the stream with.</summary>
@@ -8,8 +6,7 @@ namespace RaftActors.Protocol;
 /// </param>
 /// <param name="Version">The state machine version that the stream would start with; only for messages.</param>
 /// <param name="Rows">How many rows the file has; only for messages.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FoundingFile(ulong Fingerprint, int Version, long Rows)
+internal sealed record FoundingFile(ulong Fingerprint, int Version, long Rows)
 {
     /// <summary>A file that exists, and whose content is not known yet.</summary>
     public static FoundingFile Unread { get; } = new(0, 0, 0);

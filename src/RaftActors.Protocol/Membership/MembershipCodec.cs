@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Unicode;
@@ -16,8 +15,7 @@ namespace RaftActors.Protocol;
 /// address length 2, address in UTF-8. Version 2 adds sections after that (see <c>MembershipSections</c>) and is written only when there is
 /// something to put into one.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class MembershipCodec
+internal static class MembershipCodec
 {
     private const byte Version = 1;
     private const byte VersionWithSections = 2;

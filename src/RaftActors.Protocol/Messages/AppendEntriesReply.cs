@@ -33,7 +33,7 @@ public sealed record AppendEntriesReply(
     public bool MayQuiesce { get; init; }
 
     /// <summary>In an acknowledgement: how well the follower could serve as leader. The leader chooses its successor by that.</summary>
-    public Fitness Fitness { get; init; }
+    internal Fitness Fitness { get; init; }
 
     /// <summary>
     /// In an acknowledgement: true if the follower's disk is full (<see cref="DiskSpace"/>).

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>The answer to <see cref="InstallSnapshot"/>; a promise when it says that the snapshot is installed.</summary>
@@ -12,7 +10,6 @@ namespace RaftActors.Protocol;
 /// <param name="Id">The content's id from the request.</param>
 /// <param name="Offset">How much of the content the follower has stored.</param>
 /// <param name="Installed">True when the follower's log and disk cover everything up to <paramref name="Snapshot"/>, by this snapshot or otherwise.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record InstallSnapshotReply(
     Term Term,
     ulong Token,

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
@@ -11,8 +10,7 @@ namespace RaftActors.Protocol;
 /// <param name="Context">A question's number, or the number of the question that is answered; 0 for what nobody asked.</param>
 /// <param name="Asks">True when the receiver is to answer.</param>
 /// <param name="Known">What the sender knows of the other members in force. While it waits to be healed, also its own former ID.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Introduction(Term Term, ulong Context, bool Asks, ImmutableArray<MemberMet> Known) : PeerMessage(Term), IMayLeaveAtOnce
+internal sealed record Introduction(Term Term, ulong Context, bool Asks, ImmutableArray<MemberMet> Known) : PeerMessage(Term), IMayLeaveAtOnce
 {
     /// <summary>The sender's membership in force, or its list while it has no founding record; null from older releases.</summary>
     public StreamMembership? Membership { get; init; }

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -12,12 +10,10 @@ public abstract record PeerMessage(Term Term);
 /// <summary>
 /// Marks messages that claim nothing about the sender's disk and so may leave at any time.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IMayLeaveAtOnce;
+internal interface IMayLeaveAtOnce;
 
 /// <summary>
 /// Marks messages that vouch for the sender's durable state: votes and acknowledgements. They leave only through the
 /// <see cref="DurableOutbox"/>, when that state is on disk.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IPromise;
+internal interface IPromise;

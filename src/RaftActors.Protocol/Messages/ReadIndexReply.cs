@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>The answer to a <see cref="ReadIndexRequest"/>, sent once a quorum has confirmed the leader.</summary>
@@ -7,5 +5,4 @@ namespace RaftActors.Protocol;
 /// <param name="Context">The number from the request.</param>
 /// <param name="Accepted">False when the asked member does not lead, or lost its term before it could confirm.</param>
 /// <param name="Index">Accepted: a state machine that has applied this index answers linearizably.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReadIndexReply(Term Term, ulong Context, bool Accepted, LogIndex Index) : PeerMessage(Term), IMayLeaveAtOnce;
+internal sealed record ReadIndexReply(Term Term, ulong Context, bool Accepted, LogIndex Index) : PeerMessage(Term), IMayLeaveAtOnce;

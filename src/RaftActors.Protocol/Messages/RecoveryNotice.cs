@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -8,5 +6,4 @@ namespace RaftActors.Protocol;
 /// </summary>
 /// <param name="Term">The sender's term.</param>
 /// <param name="Membership">The membership in force at the sender, with its <see cref="StreamMembership.Recovery"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RecoveryNotice(Term Term, StreamMembership Membership) : PeerMessage(Term), IPromise;
+internal sealed record RecoveryNotice(Term Term, StreamMembership Membership) : PeerMessage(Term), IPromise;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,5 +5,4 @@ namespace RaftActors.Protocol;
 /// of two nodes in one frame (<see cref="QuiescenceWatch"/>).
 /// </summary>
 /// <param name="Term">The term in which the sender has quiesced.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StillQuiescent(Term Term) : PeerMessage(Term), IMayLeaveAtOnce;
+internal sealed record StillQuiescent(Term Term) : PeerMessage(Term), IMayLeaveAtOnce;

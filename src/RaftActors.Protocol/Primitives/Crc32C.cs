@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>The Castagnoli checksum of frames, batches and journal records; the processor's own instruction where it has one.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Crc32C
+internal static class Crc32C
 {
     /// <summary>The checksum of <paramref name="data"/>, continuing from <paramref name="seed"/>.</summary>
     /// <param name="data">The bytes to sum.</param>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace RaftActors.Protocol;
 /// 1 to m are on disk. Not a position in the log, and not a sequence number of the journal.
 /// </summary>
 /// <param name="Value">1 for the first write of a run; 0 for "nothing".</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct JournalMark(long Value) : IComparable<JournalMark>
+internal readonly record struct JournalMark(long Value) : IComparable<JournalMark>
 {
     /// <summary>Before the first write.</summary>
     public static JournalMark Zero => default;

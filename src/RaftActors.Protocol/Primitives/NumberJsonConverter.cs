@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -10,8 +9,7 @@ namespace RaftActors.Protocol;
 /// forever. An object with <c>Value</c>, as it wrote those types that have no such property, is read too.
 /// </summary>
 /// <typeparam name="T">The value type.</typeparam>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class NumberJsonConverter<T> : JsonConverter<T>
+internal abstract class NumberJsonConverter<T> : JsonConverter<T>
 {
     private protected NumberJsonConverter()
     {

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace RaftActors.Protocol;
 /// <see cref="StillQuiescent"/> to the peers that it watches, for all its streams at once, and receives the same from them. Not
 /// thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class QuiescenceWatch
+internal sealed class QuiescenceWatch
 {
     private readonly NodeId[] _peers;
     private readonly TimeSpan[] _heardAt;

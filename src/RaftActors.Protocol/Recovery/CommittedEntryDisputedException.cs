@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,5 +5,4 @@ namespace RaftActors.Protocol;
 /// to determine which of the two runs on the wrong disk.
 /// </summary>
 /// <param name="message">What happened, and what to do.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommittedEntryDisputedException(string message) : InvalidOperationException(message);
+internal sealed class CommittedEntryDisputedException(string message) : InvalidOperationException(message);

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -11,8 +9,7 @@ namespace RaftActors.Protocol;
 /// A stream stays behind the date while it averages less than 32 elections and 2^21 entries a second. Indexes stay below 2^53 until 2162.
 /// These numbers are part of the format.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Epochs
+internal static class Epochs
 {
     private const long LowestTerm = 1 << 24;
     private const long HighestTerm = 1L << 44;

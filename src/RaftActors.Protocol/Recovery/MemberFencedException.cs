@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
 /// A forced recovery has excluded this member: its journal belongs to a history that is no longer the stream's. It never takes part again
 /// before its journal is wiped and it joins again.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MemberFencedException : InvalidOperationException
+internal sealed class MemberFencedException : InvalidOperationException
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="generation">The generation that it is fenced from.</param>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
@@ -10,7 +9,6 @@ namespace RaftActors.Protocol;
 /// </param>
 /// <param name="Base">The last entry that it kept; what others have after it does not count.</param>
 /// <param name="Excluded">The members that did not survive. They may come back as new ones only, with empty disks.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryInfo(Generation Generation, Term Since, EntryId Base, ImmutableArray<Member> Excluded)
 {
     /// <inheritdoc/>

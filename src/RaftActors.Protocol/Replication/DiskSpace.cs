@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>How much space a member's disk has left, best first. It changes what a member accepts, never what it has promised.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum DiskSpace
+internal enum DiskSpace
 {
     /// <summary>The disk has enough free space, so the member is not restricted.</summary>
     Enough,

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>How well a member could lead, best first. Followers report it with each acknowledgement.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Fitness : byte
+internal enum Fitness : byte
 {
     /// <summary>The member has no known trouble.</summary>
     Fit = 0,

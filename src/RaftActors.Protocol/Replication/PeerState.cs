@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 /// <summary>The state of a leader's replication to one peer.</summary>
-public enum PeerState : byte
+internal enum PeerState : byte
 {
     /// <summary>
     /// The index up to which the logs match is not known yet, or the peer is silent: one append at a time, repeated with the heartbeat.

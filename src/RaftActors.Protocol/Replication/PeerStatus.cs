@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>What a leader knows about one peer, for status reports.</summary>
@@ -16,8 +14,7 @@ namespace RaftActors.Protocol;
 /// <param name="IsWaitedFor">
 /// With <see cref="RaftOptions.FullConsensus"/>: true if commits wait for the peer, provided that it is a voter and answers.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PeerStatus(
+internal readonly record struct PeerStatus(
     NodeId Id,
     PeerState State,
     LogIndex Match,

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>A session's record of a command that was applied, and its result, with which a retry is answered.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RememberedResult
+internal sealed class RememberedResult
 {
     /// <summary>Creates the record of a command that is about to be applied. Its result is stored afterwards.</summary>
     internal RememberedResult(ClientSession session, ulong serial, EntryId id)

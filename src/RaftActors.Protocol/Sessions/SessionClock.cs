@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace RaftActors.Protocol;
 /// while this member leads, the time that has passed since on its monotonic clock. No wall clock is read, and no time passes between two
 /// leaders, so a session never expires early.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SessionClock
+internal sealed class SessionClock
 {
     /// <summary>
     /// The latest time from the log that this clock has adopted. Sessions expire by such times, which leaders write into the log; a leader

@@ -1,12 +1,10 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace RaftActors.Protocol;
 
 /// <summary>What an entry of kind <see cref="EntryKind.Session"/> does.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SessionOperation : byte
+internal enum SessionOperation : byte
 {
     /// <summary>Opens a session; its id is the index of the entry.</summary>
     Open = 1,
@@ -30,8 +28,7 @@ public enum SessionOperation : byte
 /// <param name="LogTime">The leader's reading of the log's time; whole milliseconds.</param>
 /// <param name="SessionId">The session; 0 for open and clock.</param>
 /// <param name="Limits">For open; otherwise null.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime, ulong SessionId, SessionLimits? Limits)
+internal sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime, ulong SessionId, SessionLimits? Limits)
 {
     /// <summary>
     /// The size in bytes of the fields that the data of every session entry begins with: version, operation, two reserved bytes and the log

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -17,8 +15,7 @@ namespace RaftActors.Protocol;
 /// The total size of their results, 0 or above. Beyond it the results with the lowest serial numbers are dropped, but the session still
 /// knows that their commands were applied.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SessionLimits(TimeSpan Timeout, int MaxSessions, int MaxResults, int MaxResultBytes)
+internal sealed record SessionLimits(TimeSpan Timeout, int MaxSessions, int MaxResults, int MaxResultBytes)
 {
     /// <summary>The highest allowed timeout of a client session: how long it may stay unused before it expires.</summary>
     public static TimeSpan LongestTimeout { get; } = TimeSpan.FromDays(30);

@@ -8,7 +8,7 @@ namespace RaftActors.Protocol;
 // Each session, in order of IDs: ID 8, timeout in milliseconds 8, last used at (log time in milliseconds) 8, last use (index) 8, flags 1
 // (1: used since the log last recorded a time), reserved 3, maximum results 4, maximum bytes of results 4, floor 8, number of results 4.
 // Each of its results, in order of serials: serial 8, term 8, index 8, flags 1 (1: forgotten), reserved 3, length 4, result.
-public sealed partial class SessionTable
+internal sealed partial class SessionTable
 {
     /// <summary>The size in bytes of an encoded session, without its results.</summary>
     internal const int SessionBytes = 56;

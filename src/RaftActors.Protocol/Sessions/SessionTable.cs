@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -13,8 +11,7 @@ namespace RaftActors.Protocol;
 /// counted from the lowest whose answer it still wants, than the session remembers. Commands of one session may arrive in any order. Time
 /// is what leaders have written into the log; a session that was not used for its timeout is gone.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class SessionTable
+internal sealed partial class SessionTable
 {
     /// <summary>The open sessions by ID. They are sorted, so that every member visits and encodes them in the same order.</summary>
     private readonly SortedDictionary<ulong, ClientSession> _sessions = [];

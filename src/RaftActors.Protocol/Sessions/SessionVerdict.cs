@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>What the session table has decided about a committed entry that belongs to a session, or controls one.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SessionDecision : byte
+internal enum SessionDecision : byte
 {
     /// <summary>The command is new. Apply it, and pass its result to <see cref="SessionTable.Complete"/>.</summary>
     Apply = 0,
@@ -30,5 +27,4 @@ public enum SessionDecision : byte
 /// For <see cref="SessionDecision.Apply"/>, the record to pass to <see cref="SessionTable.Complete"/>. For
 /// <see cref="SessionDecision.Duplicate"/>, the record of the first execution. Null otherwise.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SessionVerdict(SessionDecision Decision, RememberedResult? Result = null);
+internal readonly record struct SessionVerdict(SessionDecision Decision, RememberedResult? Result = null);

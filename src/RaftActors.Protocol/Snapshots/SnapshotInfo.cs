@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>
@@ -7,7 +5,6 @@ namespace RaftActors.Protocol;
 /// </summary>
 /// <param name="Last">The last entry whose effect the snapshot holds.</param>
 /// <param name="Membership">Who belonged to the stream at that entry.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotInfo(EntryId Last, StreamMembership Membership)
 {
     /// <inheritdoc/>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -22,7 +20,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// </list>
 /// Any other name, a duplicate name, and a value of another kind are errors. Empty lines are skipped.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class History
 {
     private readonly HistoryOperation[] _operations;

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>A history cannot be read, contradicts itself, or holds operations that the model does not know.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryException : RaftActorsException
 {
     /// <summary>Creates the exception.</summary>

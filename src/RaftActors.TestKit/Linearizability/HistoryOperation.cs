@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>One operation of one client: what was asked, when, and its outcome.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HistoryOperation
 {
     /// <summary>Who asked. One client may have several operations in progress at a time.</summary>

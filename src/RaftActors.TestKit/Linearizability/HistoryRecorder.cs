@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -9,7 +7,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// read.Complete(await client.GetAsync("x"));                  // after the answer has come; or Fail, or LeaveUnknown
 /// </code>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryRecorder
 {
     private readonly Lock _gate = new();

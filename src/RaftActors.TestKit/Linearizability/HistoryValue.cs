@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 
 namespace RaftActors.TestKit.Linearizability;
@@ -7,7 +6,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// A key, argument or result in a history: null, a string, or a list of strings (for operations on several keys). Numbers are strings in
 /// invariant form, and Booleans are <c>1</c> and <c>0</c>; two values are equal when their strings are.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct HistoryValue : IEquatable<HistoryValue>
 {
     private readonly object? _value;

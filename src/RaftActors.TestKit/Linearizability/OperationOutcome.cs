@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>What the client knows about an operation.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum OperationOutcome
 {
     /// <summary>Answered: it took effect between call and return, with the result that was recorded.</summary>

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>An operation in progress. Its outcome is reported once.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PendingOperation
 {
     private readonly Func<long> _nanoseconds;

@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace RaftActors.Configuration;
 
 /// <summary>
 /// How entries, snapshots and messages between members are compressed. The numeric values appear in journals and on the wire, and never
 /// change.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CompressionAlgorithm : byte
 {
     /// <summary>No compression.</summary>

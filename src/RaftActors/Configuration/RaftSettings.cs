@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -14,7 +13,6 @@ namespace RaftActors.Configuration;
 /// <summary>
 /// The validated section <c>raft-actors</c> of an actor system's configuration. reference.conf explains each setting and its trade-off.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftSettings
 {
     internal const string Root = ReferenceConf.Root;
@@ -336,5 +334,4 @@ public sealed class RaftSettings
 /// <param name="Settings">Its overrides of <c>stream-defaults</c>; null for none.</param>
 /// <param name="Section">The whole element.</param>
 /// <param name="Path">Its configuration path, for error messages.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfiguredStream(StreamId Id, string? Name, string StateMachine, Config? Settings, Config Section, string Path);

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Configuration;
 
 /// <summary>The validated section <c>raft-actors.remoting</c>. reference.conf explains each setting and its trade-off.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RemotingSettings
 {
     // A fragment must carry something besides its headers.

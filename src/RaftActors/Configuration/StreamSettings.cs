@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using RaftActors.Features;
 using RaftActors.Internal.Configuration;
@@ -10,7 +9,6 @@ namespace RaftActors.Configuration;
 /// The validated settings of one stream: <c>raft-actors.stream-defaults</c> and the definition's overrides. reference.conf explains each
 /// setting and its trade-off.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSettings
 {
     private const int MaxCompressionLevel = 22;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Dispatch;
 using RaftActors.Internal.Scheduling;
@@ -15,8 +14,7 @@ namespace RaftActors.Dispatch;
 /// <c>max-threads</c> of the dispatcher's section (0: as many as there are processors), started when there is work for them. Nothing that
 /// runs on it may block.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConsensusExecutor : ExecutorServiceConfigurator
+internal sealed class ConsensusExecutor : ExecutorServiceConfigurator
 {
     internal const int MaxThreads = 64;
 

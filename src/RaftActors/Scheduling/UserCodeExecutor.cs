@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Dispatch;
 using RaftActors.Internal.Scheduling;
@@ -10,8 +9,7 @@ namespace RaftActors.Dispatch;
 /// a wake-up; slow or blocking ones run on dedicated threads. Their run times are measured continuously.
 /// </summary>
 /// <remarks>A dispatcher names it by <c>executor = "RaftActors.Dispatch.UserCodeExecutor, RaftActors"</c>.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class UserCodeExecutor : ExecutorServiceConfigurator
+internal sealed class UserCodeExecutor : ExecutorServiceConfigurator
 {
     private const string Threads = "dedicated-thread-pool.thread-count";
 

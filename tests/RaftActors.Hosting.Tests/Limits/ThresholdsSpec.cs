@@ -22,7 +22,7 @@ public sealed class ThresholdsSpec
     [InlineData(100, 1, "auto", true, DiskSpace.Exhausted)]
     [InlineData(100, 0, "0", false, DiskSpace.Enough)]
     [InlineData(100_000, 2000, "2GiB", true, DiskSpace.Full)]
-    public void Thresholds_must_suit_large_and_small_disks(long totalMiB, long freeMiB, string setting, bool isLow, DiskSpace space)
+    internal void Thresholds_must_suit_large_and_small_disks(long totalMiB, long freeMiB, string setting, bool isLow, DiskSpace space)
     {
         Volume disk = new("journal", "data", FloorOf(setting), _ => new(freeMiB * MiB, totalMiB * MiB));
         disk.Update();

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Host.Restores;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Internal.Operations.Restoring;
 using RaftActors.Remoting;

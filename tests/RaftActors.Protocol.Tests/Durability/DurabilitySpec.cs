@@ -111,7 +111,7 @@ public sealed class DurabilitySpec
         Assert.False(after.SentOne<RequestVoteReply>(2).Granted);
     }
 
-    public static TheoryData<string, RaftEvent[]> Damaged => new()
+    public static IEnumerable<object[]> Damaged => new TheoryData<string, RaftEvent[]>
     {
         { "a gap", [new TermState(new Term(1), NodeId.None), new EntriesAppended(Batch(1, 2))] },
         { "a term that goes back", [new TermState(new Term(2), NodeId.None), new TermState(new Term(1), NodeId.None)] },
@@ -123,7 +123,7 @@ public sealed class DurabilitySpec
 
     [Theory]
     [MemberData(nameof(Damaged))]
-    public void A_damaged_journal_is_not_recovered_from(string what, RaftEvent[] journal)
+    internal void A_damaged_journal_is_not_recovered_from(string what, RaftEvent[] journal)
     {
         InvalidOperationException error = Assert.ThrowsAny<InvalidOperationException>(() => new RaftCore(Options(Voters(1, 2, 3)), journal));
         Assert.False(string.IsNullOrWhiteSpace(error.Message), what);

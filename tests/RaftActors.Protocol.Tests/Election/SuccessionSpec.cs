@@ -56,7 +56,7 @@ public sealed class SuccessionSpec
     [InlineData(1, Fitness.Stopped, false)]
     [InlineData(1, Fitness.Impaired, false)]
     [InlineData(1, Fitness.Fit, true)]
-    public void A_higher_priority_counts_only_for_a_fit_member(long applied, Fitness fitness, bool takesOver)
+    internal void A_higher_priority_counts_only_for_a_fit_member(long applied, Fitness fitness, bool takesOver)
     {
         StreamMembership members = new([.. Voters(1, 2, 3).Members.Select(m => m with { Priority = m.Id == Node(2) ? 5 : 0 })]);
         RaftOptions options = Options(members) with { PrioritySwitchAfter = TimeSpan.FromSeconds(1), FirstLeader = Node(1) };

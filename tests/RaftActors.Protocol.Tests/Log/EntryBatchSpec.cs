@@ -11,7 +11,7 @@ public sealed class EntryBatchSpec
     private static ReadOnlyMemory<byte> Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     /// <summary>Written by version 1. Never change these lines; add new ones.</summary>
-    public static TheoryData<string, long, long, ProposedEntry[]> Samples => new()
+    public static IEnumerable<object[]> Samples => new TheoryData<string, long, long, ProposedEntry[]>
     {
         {
             "0100000008000000030000000000000011000000000000000100000049C7C69F0400000000000000",
@@ -35,7 +35,7 @@ public sealed class EntryBatchSpec
 
     [Theory]
     [MemberData(nameof(Samples))]
-    public void The_bytes_of_version_1_stay_what_they_are(string hex, long term, long first, ProposedEntry[] entries)
+    internal void The_bytes_of_version_1_stay_what_they_are(string hex, long term, long first, ProposedEntry[] entries)
     {
         EntryBatch written = EntryBatch.Create(new Term(term), new LogIndex(first), entries);
         Assert.Equal(hex, Convert.ToHexString(written.Encoded.Span));

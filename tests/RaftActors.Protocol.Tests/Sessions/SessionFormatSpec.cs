@@ -13,7 +13,7 @@ public sealed class SessionFormatSpec
         + "0300000000000000" + "0300000000000000" + "0a00000000000000" + "00000000" + "05000000" + "6265746121"
         + "0800000000000000" + "d007000000000000" + "e803000000000000" + "0800000000000000" + "00000000" + "02000000" + "08000000" + "0100000000000000" + "00000000";
 
-    public static TheoryData<string, SessionControl> Samples => new()
+    public static IEnumerable<object[]> Samples => new TheoryData<string, SessionControl>
     {
         { "01010000" + "d204000000000000" + "60ea000000000000" + "e8030000" + "00010000" + "00000100", SessionControl.Open(new SessionLimits(TimeSpan.FromMinutes(1), 1000, 256, 65536), TimeSpan.FromMilliseconds(1234)) },
         { "01020000" + "0000000000000000" + "0807060504030201", SessionControl.Close(0x0102030405060708) },
@@ -23,7 +23,7 @@ public sealed class SessionFormatSpec
 
     [Theory]
     [MemberData(nameof(Samples))]
-    public void Entries_about_sessions_stay_as_they_were_frozen(string hex, SessionControl control)
+    internal void Entries_about_sessions_stay_as_they_were_frozen(string hex, SessionControl control)
     {
         Assert.Equal(hex, Convert.ToHexString(control.Encode()), ignoreCase: true);
         Assert.True(SessionControl.TryDecode(Convert.FromHexString(hex), out SessionControl? read));

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Tables;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
@@ -31,7 +32,7 @@ public sealed class DisputeSpec
         cluster.Members.ToList().ForEach(member => Assert.IsType<SnapshotCompleted>(cluster.TakeSnapshot(member)));
 
         // Without comparisons, only the stored verdict tells.
-        cluster.Network.Rewrite = (_, _, frame) => FailoverCalls.TypeOf(frame) == Remoting.PeerFrameType.Replica ? null : frame;
+        cluster.Network.Rewrite = (_, _, frame) => FailoverCalls.TypeOf(frame) == PeerFrameType.Replica ? null : frame;
         cluster.RestartAll();
 
         cluster.UntilAll(s => s.Health == StreamHealth.Disputed);

@@ -1,5 +1,6 @@
 using RaftActors.Features.Skips;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Tables;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
@@ -143,7 +144,7 @@ public sealed class FailedTimerSpec
         Deploy(cluster, () => new Alarms(OnBug.Rejects), Three);
         LeadWith(cluster, One);
         cluster.Send(new Set(Bug));
-        cluster.Network.Rewrite = (from, _, frame) => from == Three && FailoverCalls.TypeOf(frame) == Remoting.PeerFrameType.Replica
+        cluster.Network.Rewrite = (from, _, frame) => from == Three && FailoverCalls.TypeOf(frame) == PeerFrameType.Replica
             ? null
             : frame;
         cluster.Pass(3);

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using static RaftActors.TestKit.Tests.Replicas.Notebook;

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
@@ -62,7 +63,7 @@ public sealed class FailoverSpec
     [Theory]
     [InlineData(PeerFrameType.ForwardPropose)]
     [InlineData(PeerFrameType.ForwardReply)]
-    public void A_lost_frame_must_fail_no_call_and_keep_the_order(PeerFrameType lost)
+    internal void A_lost_frame_must_fail_no_call_and_keep_the_order(PeerFrameType lost)
     {
         using FailoverCalls calls = Unpooled(TestSeed.Or(1));
         NodeId follower = calls.Cluster.Follower();

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using RaftActors.TestKit.Tests.Replicas;

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 using RaftActors.TestKit;
 using RaftActors.Tests.Operations.Backup;

@@ -1,4 +1,4 @@
-using RaftActors.Remoting;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Host;

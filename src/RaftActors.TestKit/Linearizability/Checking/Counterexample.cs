@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>Why a history is not linearizable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Counterexample
 {
     internal Counterexample()
@@ -58,5 +55,4 @@ public sealed record Counterexample
 /// <summary>An operation and the state after it.</summary>
 /// <param name="Operation">The operation.</param>
 /// <param name="State">The state, as text.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlacedOperation(HistoryOperation Operation, string State);

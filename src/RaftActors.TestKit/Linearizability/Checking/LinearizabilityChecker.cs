@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 
 namespace RaftActors.TestKit.Linearizability;
 
@@ -9,7 +8,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// time after its call, or never; a failed one must not have had any effect.
 /// </summary>
 /// <remarks>Thread-safe. The check keeps the calling thread and several others busy until it ends.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LinearizabilityChecker
 {
     /// <summary>Checks a history.</summary>

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>The resource limits of a check.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LinearizabilityOptions
 {
     /// <summary>How long the check may take before it answers <see cref="Undecided"/>.</summary>

@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using System.Globalization;
 
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>The answer of a check: <see cref="Linearizable"/>, <see cref="NotLinearizable"/> or <see cref="Undecided"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LinearizabilityResult
 {
     private protected LinearizabilityResult()
@@ -61,7 +59,6 @@ public abstract record LinearizabilityResult
 /// <param name="Orders">
 /// Such an order for each partition; operations without effect on it (failed, or unknown and not needed) are not in it.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Linearizable(IReadOnlyList<PartitionOrder> Orders) : LinearizabilityResult
 {
     /// <inheritdoc/>
@@ -71,7 +68,6 @@ public sealed record Linearizable(IReadOnlyList<PartitionOrder> Orders) : Linear
 /// <summary>No order of the operations explains every result.</summary>
 /// <param name="Counterexample">The first contradiction.</param>
 /// <param name="FailedPartitions">Every partition for which there is no order.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NotLinearizable(Counterexample Counterexample, IReadOnlyList<string> FailedPartitions) : LinearizabilityResult
 {
     /// <inheritdoc/>
@@ -81,7 +77,6 @@ public sealed record NotLinearizable(Counterexample Counterexample, IReadOnlyLis
 /// <summary>The check reached a limit without an answer: the history may be linearizable or not.</summary>
 /// <param name="Bound">Which limit.</param>
 /// <param name="UndecidedPartitions">The partitions that are undecided; all others are linearizable.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Undecided(SearchBound Bound, IReadOnlyList<string> UndecidedPartitions) : LinearizabilityResult
 {
     /// <inheritdoc/>
@@ -90,7 +85,6 @@ public sealed record Undecided(SearchBound Bound, IReadOnlyList<string> Undecide
 }
 
 /// <summary>Which limit ended a check.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SearchBound
 {
     /// <summary><see cref="LinearizabilityOptions.TimeLimit"/>.</summary>
@@ -103,11 +97,9 @@ public enum SearchBound
 /// <summary>An order that explains the results of one partition.</summary>
 /// <param name="Partition">The key, or empty for the whole history.</param>
 /// <param name="Operations">The operations, in that order.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PartitionOrder(string Partition, IReadOnlyList<HistoryOperation> Operations);
 
 /// <summary>A history was expected to be linearizable and is not, or could not be checked to the end.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LinearizabilityException : RaftActorsException
 {
     /// <summary>Creates the exception.</summary>

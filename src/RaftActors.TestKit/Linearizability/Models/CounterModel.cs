@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -12,7 +10,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// <item><term><c>dec</c>, <c>decr</c></term><description>Subtracts <c>value</c>, or 1.</description></item>
 /// </list>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CounterModel : ISequentialModel<long>
 {
     private const string Known = "get, read, inc, incr, add, dec, decr";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace RaftActors.TestKit.Linearizability;
@@ -12,7 +11,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// Only <see cref="Name"/>, <see cref="InitialState"/> and <see cref="Step"/> are needed. The others make the check faster: they describe
 /// properties of an operation that hold in every state.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISequentialModel<TState>
 {
     /// <summary>For messages: <c>register</c>, <c>counter</c>, ...</summary>

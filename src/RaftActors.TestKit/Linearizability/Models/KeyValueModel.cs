@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace RaftActors.TestKit.Linearizability;
@@ -19,7 +18,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// <item><term><c>append</c></term><description>Appends <c>value</c>. The result is the new length in bytes of UTF-8, nothing when not recorded.</description></item>
 /// </list>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyValueModel : ISequentialModel<HistoryValue>
 {
     internal const string Known = "get, exists, strlen, set, setnx, setxx, cas, getset, getdel, del, incr, incrby, decr, decrby, append";

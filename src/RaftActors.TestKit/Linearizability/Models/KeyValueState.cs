@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>All keys of a store and their values. Immutable, compares by value.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyValueState : IEquatable<KeyValueState>
 {
     /// <summary>No keys.</summary>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -10,7 +8,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// </list>
 /// Nothing can be checked key by key then, which is much slower: use it for short histories.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyValueStoreModel : ISequentialModel<KeyValueState>
 {
     /// <inheritdoc/>

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>What a model says about an operation in a state.</summary>
 /// <typeparam name="TState">The model's state.</typeparam>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct ModelStep<TState>
 {
     private ModelStep(bool legal, TState next)

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -11,7 +9,6 @@ namespace RaftActors.TestKit.Linearizability;
 /// wrote, 0 (false) when it held something else, and nothing when the register was empty and something was expected.</description></item>
 /// </list>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RegisterModel : ISequentialModel<HistoryValue>
 {
     /// <summary>Creates the model.</summary>

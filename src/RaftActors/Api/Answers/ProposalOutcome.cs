@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>
 /// The outcome of a proposal as a value type, so that the common case, an entry that is committed and applied, allocates nothing. Any other
 /// outcome is in <see cref="Answer"/>, as <see cref="RaftStream.ProposeValueAsync"/> would return it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProposalOutcome
 {
     private readonly ProposalAnswer? _other;

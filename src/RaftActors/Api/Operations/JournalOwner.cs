@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using RaftActors.Internal.Members;
 
 namespace RaftActors;
@@ -7,7 +6,6 @@ namespace RaftActors;
 /// Determines which node owns a journal, for applications that check before they start streams. A node that is given another node's journal
 /// finds nothing under its own persistence IDs, and would start as if it had never voted or acknowledged an entry.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class JournalOwner
 {
     /// <summary>The other node that owns the journal; none if it belongs to this node, or to no node yet.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace RaftActors;
 
@@ -14,7 +13,6 @@ namespace RaftActors;
 /// <param name="Furthest">The most up-to-date member, which the recovery would be forced on; none when nobody answered.</param>
 /// <param name="Excluded">The current members that were not named: they would be fenced.</param>
 /// <param name="Leader">A leader that a survivor can reach, in which case no recovery is needed; none if there is none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryPlan(
     StreamId Stream,
     ImmutableArray<NodeId> Survivors,

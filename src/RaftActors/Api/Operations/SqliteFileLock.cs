@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using RaftActors.Disk;
 using RaftActors.Internal.Diagnostics;
 
@@ -9,7 +8,6 @@ namespace RaftActors.Databases;
 /// when the process ends, however it ends. Streams take it automatically; an application that inspects the file earlier may take it too.
 /// Within one process it is shared.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SqliteFileLock : IDisposable
 {
     private static readonly Dictionary<string, (FileStream File, int Users)> Held = new(StringComparer.Ordinal);

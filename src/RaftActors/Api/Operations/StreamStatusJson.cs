@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors;
 
 /// <summary>A <see cref="StreamStatus"/> as one JSON object on one line: what <c>raftactors status</c> prints and other tools read. Keys are only ever added.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StreamStatusJson
 {
     /// <summary>Writes <paramref name="status"/> with the memory of this process.</summary>

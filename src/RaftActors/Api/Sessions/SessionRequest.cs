@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using RaftActors.Configuration;
 
 namespace RaftActors;
@@ -8,7 +7,6 @@ namespace RaftActors;
 /// <see cref="ProposalAnswer"/>. One of the three sealed records below.
 /// </summary>
 /// <param name="Wait">How long to wait for the answer; null for the stream's <c>client-timeout</c>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record SessionRequest(TimeSpan? Wait)
 {
     internal abstract SessionControl ToControl(StreamSettings settings);
@@ -24,7 +22,6 @@ public abstract record SessionRequest(TimeSpan? Wait)
 /// </summary>
 /// <param name="Timeout">How long it may stay unused before it expires, up to 30 days; null for <c>session-timeout</c>.</param>
 /// <param name="Wait">How long to wait for the answer; null for the stream's <c>client-timeout</c>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OpenSession(TimeSpan? Timeout = null, TimeSpan? Wait = null) : SessionRequest(Wait)
 {
     internal override SessionControl ToControl(StreamSettings settings) => SessionControl.Open(settings.SessionLimits(Timeout ?? settings.SessionTimeout));
@@ -38,7 +35,6 @@ public sealed record OpenSession(TimeSpan? Timeout = null, TimeSpan? Wait = null
 /// <summary>Keeps an idle session alive. <see cref="RefusalCode.SessionExpired"/> when it is too late.</summary>
 /// <param name="Session">The session.</param>
 /// <param name="Wait">How long to wait for the answer; null for the stream's <c>client-timeout</c>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeepSessionAlive(ulong Session, TimeSpan? Wait = null) : SessionRequest(Wait)
 {
     internal override SessionControl ToControl(StreamSettings settings) => SessionControl.KeepAlive(Session);
@@ -49,7 +45,6 @@ public sealed record KeepSessionAlive(ulong Session, TimeSpan? Wait = null) : Se
 /// <summary>Ends a session. <see cref="RefusalCode.SessionExpired"/> when it has ended already.</summary>
 /// <param name="Session">The session.</param>
 /// <param name="Wait">How long to wait for the answer; null for the stream's <c>client-timeout</c>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CloseSession(ulong Session, TimeSpan? Wait = null) : SessionRequest(Wait)
 {
     internal override SessionControl ToControl(StreamSettings settings) => SessionControl.Close(Session);

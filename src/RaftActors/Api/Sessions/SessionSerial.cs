@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>
@@ -8,7 +6,6 @@ namespace RaftActors;
 /// </summary>
 /// <param name="Session">The session (<see cref="SessionGrant.SessionId"/>); 0 for none.</param>
 /// <param name="Serial">The command's number, from 1, counted by the client. Never used for another command.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionSerial(ulong Session, ulong Serial)
 {
     /// <inheritdoc/>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Text;
 
 namespace RaftActors;
@@ -11,7 +10,6 @@ namespace RaftActors;
 /// <remarks>
 /// The digest is a 64-bit mix over index, key and data of each entry; it detects differences, but is not cryptographically secure.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChainedHashStateMachine : IStateMachine
 {
     private const ulong Multiplier = 0x9E37_79B9_7F4A_7C15;

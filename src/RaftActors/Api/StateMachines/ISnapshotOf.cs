@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>A typed state machine whose whole state is one object. Each snapshot is read back and compared.</summary>
@@ -19,16 +17,13 @@ public interface ISnapshotOf<TState> : IObjectSnapshots
     void Load(TState state);
 
     /// <inheritdoc/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     object IObjectSnapshots.SaveObject() => Save();
 
     /// <inheritdoc/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     void IObjectSnapshots.LoadObject(object state) => Load((TState)state);
 }
 
 /// <summary>The non-generic base of <see cref="ISnapshotOf{TState}"/>. Not for applications.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IObjectSnapshots
 {
     /// <summary>The state.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 
 namespace RaftActors;
@@ -8,7 +7,6 @@ namespace RaftActors;
 /// an <see cref="IStateMachine"/> itself, with a constructor that is parameterless or takes the stream's
 /// <see cref="Akka.Configuration.Config"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStateMachineFactory
 {
     /// <summary>Creates a new, empty state machine; called each time the member starts.</summary>

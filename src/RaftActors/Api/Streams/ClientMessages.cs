@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>
@@ -10,7 +8,6 @@ namespace RaftActors;
 /// <param name="ExpectedTerm">See <see cref="ProposeOptions.ExpectedTerm"/>.</param>
 /// <param name="Forward">See <see cref="ProposeOptions.Forward"/>.</param>
 /// <param name="Timeout">See <see cref="ProposeOptions.Timeout"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Propose(
     ReadOnlyMemory<byte> Data,
     ulong Key = 0,
@@ -34,7 +31,6 @@ public sealed record Propose(
 /// already, it proceeds and is answered as usual. This message itself has no answer.
 /// </summary>
 /// <param name="CancellationId">See <see cref="Propose.CancellationId"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CancelProposal(ulong CancellationId);
 
 /// <summary>
@@ -43,7 +39,6 @@ public sealed record CancelProposal(ulong CancellationId);
 /// <param name="Request">What <see cref="IStateMachine.Query"/> gets.</param>
 /// <param name="Consistency">The read consistency.</param>
 /// <param name="Timeout">How long to wait; null for the stream's <c>client-timeout</c>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Query(
     ReadOnlyMemory<byte> Request,
     ReadConsistency Consistency = ReadConsistency.Linearizable,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Client.Sessions;
 
@@ -39,7 +38,6 @@ public sealed partial class RaftStream
     /// </summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Withdraws the request while it is queued; after that, only stops waiting.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<ProposalAnswer> RequestAsync(SessionRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using RaftActors.Features.Jobs;
@@ -85,7 +84,6 @@ public sealed partial class RaftStream : IStreamOperator
     /// </summary>
     /// <param name="data">The bytes; copied before this method returns.</param>
     /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     public ValueTask<ProposalAnswer> ProposeValueAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null)
     {
         PooledProposal proposal = _link.Gate.Proposals.Take();
@@ -99,7 +97,6 @@ public sealed partial class RaftStream : IStreamOperator
     /// </summary>
     /// <param name="data">The bytes; copied before this method returns.</param>
     /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     public ValueTask<ProposalOutcome> ProposeOutcomeAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null) =>
         ProposePooledAsync(data, options, CancellationToken.None);
 
@@ -259,7 +256,6 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="reports">The log positions of the others. The recovery is refused if one is more up to date than this member.</param>
     /// <param name="acceptShorterLog">True to proceed although another survivor is more up to date.</param>
     /// <param name="cancellationToken">Stops waiting, not the recovery.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<RecoveryAnswer> ForceRecoveryAsync(
         IEnumerable<NodeId> survivors, IEnumerable<SurvivorReport>? reports = null, bool acceptShorterLog = false, CancellationToken cancellationToken = default)
     {

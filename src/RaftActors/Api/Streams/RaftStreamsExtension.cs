@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 
 namespace RaftActors;
@@ -7,7 +6,6 @@ namespace RaftActors;
 /// Creates <see cref="RaftStreams"/> for an actor system, also from HOCON: <c>akka.extensions = ["RaftActors.RaftStreamsExtension,
 /// RaftActors"]</c>. Then the streams of <c>raft-actors.streams</c> are started.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftStreamsExtension : ExtensionIdProvider<RaftStreams>
 {
     /// <inheritdoc/>

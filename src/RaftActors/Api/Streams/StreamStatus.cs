@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using RaftActors.Features.Tables;
 using RaftActors.Internal.Diagnostics;
 
@@ -180,11 +179,9 @@ public sealed record StreamStatus
 /// add it again.
 /// </param>
 /// <param name="Reachable">False while the transport says that it cannot be reached.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamPeerStatus(NodeId Node, LogIndex Match, LogIndex Next, string State, bool Reachable);
 
 /// <summary>The lengths of the queues in one stream's actors.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record QueueSizes
 {
     /// <summary>Requests of clients that are not answered yet.</summary>

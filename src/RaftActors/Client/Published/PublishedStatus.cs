@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using RaftActors.Features.Migrations;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Client.Published;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -13,7 +12,6 @@ namespace RaftActors.Dispatch;
 /// A mailbox with two FIFO lanes. All other messages overtake client requests, so votes, acknowledgements, timers and journal confirmations
 /// never queue behind data. Requests that are still in it when the actor stops are answered.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TwoLaneMailbox : MailboxType, IProducesMessageQueue<TwoLaneMailbox.TwoLaneQueue>
 {
     /// <summary>Created by the actor system from <c>raft-actors.mailboxes.two-lanes</c>.</summary>

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftActors.Persistence;
 
 /// <summary>One protocol event, as it is stored in a journal. <see cref="JournalSerializer"/> defines its encoding.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class JournaledEvent
+internal abstract class JournaledEvent
 {
     private protected JournaledEvent()
     {
@@ -29,8 +26,7 @@ public abstract class JournaledEvent
 }
 
 /// <summary>The journal event that stores a member's current term and the vote that it has cast in it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JournaledTermState : JournaledEvent
+internal sealed class JournaledTermState : JournaledEvent
 {
     internal JournaledTermState(TermState state) => State = state;
 
@@ -44,8 +40,7 @@ public sealed class JournaledTermState : JournaledEvent
 }
 
 /// <summary>The journal event that stores a batch of log entries. It replaces whatever the log held from its first index on.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JournaledEntries : JournaledEvent
+internal sealed class JournaledEntries : JournaledEvent
 {
     internal JournaledEntries(EntriesAppended entries) => Entries = entries;
 
@@ -62,8 +57,7 @@ public sealed class JournaledEntries : JournaledEvent
 /// The journal event that stores a forced recovery, an operator's restart of a stream that has lost its majority: one that this member
 /// began, or one that excluded it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JournaledRecovery : JournaledEvent
+internal sealed class JournaledRecovery : JournaledEvent
 {
     internal JournaledRecovery(RaftEvent recovery) => Event = recovery;
 
@@ -80,8 +74,7 @@ public sealed class JournaledRecovery : JournaledEvent
 /// The journal event that stores an incarnation ID, which a member generates when it starts with an empty journal: this member's own, or
 /// that of a member it has met.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JournaledIncarnation : JournaledEvent
+internal sealed class JournaledIncarnation : JournaledEvent
 {
     internal JournaledIncarnation(RaftEvent fact) => Event = fact;
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Serialization;
 using RaftActors.Internal.Members.Log;
@@ -23,8 +22,7 @@ namespace RaftActors.Persistence;
 /// <item>S1 to S3 belong to snapshots (see <c>SnapshotRecords</c>), R1 and R2 to forced recoveries (see <c>RecoveryRecords</c>).</item>
 /// </list>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySerializer
+internal sealed class JournalSerializer : SerializerWithStringManifest, IMemorySerializer
 {
     /// <summary>The Akka serializer id. Journals store it with every event, so it must never change.</summary>
     internal const int Id = 4712;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace RaftActors.Persistence;
 
 /// <summary>A block of a snapshot's content, as it is stored in the snapshot store.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StoredSnapshotBlock
+internal sealed class StoredSnapshotBlock
 {
     internal StoredSnapshotBlock(ReadOnlyMemory<byte> data, uint checksum)
     {
@@ -23,8 +20,7 @@ public sealed class StoredSnapshotBlock
 }
 
 /// <summary>What a snapshot covers, and which blocks it consists of. Written last: a snapshot without it does not exist.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StoredSnapshotHeader
+internal sealed class StoredSnapshotHeader
 {
     internal StoredSnapshotHeader(SnapshotInfo info, uint checksum, IReadOnlyList<int> blocks)
     {
@@ -51,8 +47,7 @@ public sealed class StoredSnapshotHeader
 }
 
 /// <summary>The log is compacted up to a snapshot; see <see cref="LogCompacted"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JournaledCompaction : JournaledEvent
+internal sealed class JournaledCompaction : JournaledEvent
 {
     internal JournaledCompaction(LogCompacted compaction) => Compaction = compaction;
 

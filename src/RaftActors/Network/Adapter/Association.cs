@@ -7,6 +7,7 @@ using Akka.Remote.Transport;
 using Akka.Serialization;
 using Google.Protobuf;
 using RaftActors.Internal.Diagnostics.Advice;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Network.Adapter;

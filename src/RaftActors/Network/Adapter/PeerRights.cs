@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Akka.Actor;
 using RaftActors.Administration;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Network.Adapter;

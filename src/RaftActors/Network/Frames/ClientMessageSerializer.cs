@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.Serialization;
 using Akka.Actor;
@@ -16,8 +15,7 @@ namespace RaftActors.Remoting;
 /// Q1: consistency 1, timeout 8, request. A1: a proposal's answer (kind 1 and its fields). R1: applied index 8, result. R2: leader 4, can
 /// retry 1, reason. B1 and B2: batches of such requests and answers, for any streams of a node.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClientMessageSerializer : SerializerWithStringManifest
+internal sealed class ClientMessageSerializer : SerializerWithStringManifest
 {
     internal const int Id = 4713;
 

@@ -1,14 +1,13 @@
-using System.ComponentModel;
+using RaftActors.Remoting;
 
-namespace RaftActors.Remoting;
+namespace RaftActors.Internal.Network.Frames;
 
 /// <summary>Identifies the sender of a peer frame beyond its IDs: which incarnation of the member it is, and of which history.</summary>
 /// <param name="Incarnation">
 /// Generated whenever the member starts with an empty journal (<see cref="RaftOptions.Incarnation"/>); 0: unknown.
 /// </param>
 /// <param name="Generation">Which history of the stream the member belongs to; the first one when there was no forced recovery.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct FrameIdentity(ulong Incarnation, Generation Generation)
+internal readonly record struct FrameIdentity(ulong Incarnation, Generation Generation)
 {
     /// <summary>
     /// Which stream the member belongs to. It is in the header of every frame.

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 
 namespace RaftActors.Remoting;
@@ -8,7 +7,6 @@ namespace RaftActors.Remoting;
 /// constructor that takes an <see cref="ExtendedActorSystem"/>. A transport may lose, duplicate and reorder frames; it must not change them
 /// and need not report anything.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerTransport
 {
     /// <summary>The largest frame that fits into one message of the transport.</summary>
@@ -36,7 +34,6 @@ public interface IPeerTransport
 }
 
 /// <summary>The connection to one peer. Used by one actor.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerConnection
 {
     /// <summary>Sends a frame, or loses it.</summary>
@@ -64,7 +61,6 @@ public interface IPeerConnection
 }
 
 /// <summary>What happened to the connection to a peer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PeerConnectionChange
 {
     /// <summary>Nothing that concerns this peer.</summary>

@@ -1,5 +1,5 @@
-using System.ComponentModel;
 using Akka.Event;
+using RaftActors.Internal.Network.Frames;
 
 namespace RaftActors.Remoting;
 
@@ -7,7 +7,6 @@ namespace RaftActors.Remoting;
 /// One encoded message between members, as it travels over Akka.Remote with a serializer of its own. Frames to an unreachable member are
 /// not logged as dead letters.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerFrame : IDeadLetterSuppression
 {
     /// <summary>Wraps encoded bytes; they are not copied and not yet checked.</summary>

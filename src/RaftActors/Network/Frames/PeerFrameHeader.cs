@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using RaftActors.Remoting;
 
-namespace RaftActors.Remoting;
+namespace RaftActors.Internal.Network.Frames;
 
 /// <summary>
 /// The header of every frame between members. It says what the frame is, who sent it to whom in which stream, and has its checksum.
@@ -26,8 +26,7 @@ namespace RaftActors.Remoting;
 /// <param name="Accepted">In a reply, whether the request was accepted. In an append, whether the stream is to quiesce.</param>
 /// <param name="Stream">The stream that the frame belongs to.</param>
 /// <param name="Identity">The incarnation of the sender; all 0 when the frame does not say.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PeerFrameHeader(
+internal readonly record struct PeerFrameHeader(
     PeerFrameType Type,
     NodeId Source,
     NodeId Destination,

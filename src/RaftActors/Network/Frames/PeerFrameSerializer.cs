@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Runtime.Serialization;
 using Akka.Actor;
@@ -10,8 +9,7 @@ namespace RaftActors.Remoting;
 /// The Akka serializer of <see cref="PeerFrame"/>, whose bytes are already encoded. It has one fixed manifest, so no type name from the
 /// wire is resolved, and it avoids copies.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerFrameSerializer : SerializerWithStringManifest
+internal sealed class PeerFrameSerializer : SerializerWithStringManifest
 {
     /// <summary>The Akka serializer id of peer frames. It is part of the wire format, and must never change.</summary>
     internal const int Id = 4711;

@@ -1,10 +1,9 @@
-using System.ComponentModel;
+using RaftActors.Remoting;
 
-namespace RaftActors.Remoting;
+namespace RaftActors.Internal.Network.Frames;
 
 /// <summary>What a peer frame carries. The numbers are part of the wire format and never change.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PeerFrameType : byte
+internal enum PeerFrameType : byte
 {
     /// <summary>Asks for a vote or pre-vote.</summary>
     RequestVote = 1,

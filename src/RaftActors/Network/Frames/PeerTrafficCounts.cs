@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors.Remoting;
 
 /// <summary>The traffic between a node and its peers since the extension was created, over all streams.</summary>
@@ -9,7 +7,6 @@ namespace RaftActors.Remoting;
 /// <param name="BytesReceived">Bytes in them.</param>
 /// <param name="BadFrames">Frames that were dropped as invalid.</param>
 /// <param name="UnknownStreams">Frames for streams or members that this node does not run.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerTrafficCounts(
     long FramesSent,
     long BytesSent,

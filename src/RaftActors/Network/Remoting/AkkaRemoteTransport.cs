@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
@@ -16,8 +15,7 @@ namespace RaftActors.Remoting;
 /// The default transport between members. It sends frames over Akka.Remote, to the one well-known actor <c>/user/raft</c> of each node,
 /// whatever their stream.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AkkaRemoteTransport : IPeerTransport
+internal sealed class AkkaRemoteTransport : IPeerTransport
 {
     /// <summary>
     /// The bytes of Akka.Remote's <c>maximum-frame-size</c> that are reserved for its envelope around a frame: the paths of sender and

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -16,7 +15,6 @@ namespace RaftActors.Remoting;
 /// every healthy member. So it gets a small actor system of its own, whose coordinated shutdown does nothing; the failed connection is
 /// reported as any other, and tried again. Without TLS the transport is used as it is.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GuardedTcpTransport : AkkaTransport
 {
     private const string InnerClass = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";

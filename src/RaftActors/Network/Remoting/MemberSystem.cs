@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Network.Remoting;
 
 namespace RaftActors.Remoting;
 

@@ -1,18 +1,16 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Internal.Network.Remoting;
+using RaftActors.Remoting;
 
-namespace RaftActors.Remoting;
+namespace RaftActors.Internal.Network.Remoting;
 
 /// <summary>
 /// Filters out the several log lines that Akka.Remote writes at every failed attempt to reach a member; <see cref="MemberWatch"/> logs once
 /// when a member becomes unreachable and once when it returns. Lines about other addresses, and other lines about members, are kept. Part
 /// of <see cref="MemberSystem.Setup"/>; for a system that is created otherwise, put it into a <see cref="LogFilterSetup"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerLogFilter : LogFilterBase
+internal sealed class PeerLogFilter : LogFilterBase
 {
     // How the lines about a lost connection and a failed attempt begin in Akka.Remote; a test notices when they change.
     private static readonly string[] Attempts =

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
@@ -12,7 +11,6 @@ namespace RaftActors.Configuration;
 /// Validates the settings of Akka.Remote before an actor system is created with them. A mistake there would otherwise cause an obscure
 /// exception, or a node that waits for its peers forever.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RemotingCheck
 {
     private const string Section = "akka.remote.dot-netty.tcp";

@@ -1,4 +1,5 @@
 using Akka.Event;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 using RaftActors.Tests.Support;
 

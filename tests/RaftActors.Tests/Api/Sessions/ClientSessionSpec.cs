@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Akka.Configuration;
 using RaftActors.Internal.Members;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 using RaftActors.Tests.Support;
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;

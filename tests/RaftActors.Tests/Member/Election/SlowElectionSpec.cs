@@ -1,3 +1,4 @@
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 using RaftActors.TestKit;
 using RaftActors.Tests.Support;

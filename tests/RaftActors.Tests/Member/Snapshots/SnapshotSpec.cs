@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Remoting;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Members.Snapshots;

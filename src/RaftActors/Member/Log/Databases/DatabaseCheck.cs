@@ -1,16 +1,14 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using RaftActors.Configuration;
-using RaftActors.Internal.Members.Log.Databases;
+using RaftActors.Databases;
 
-namespace RaftActors.Databases;
+namespace RaftActors.Internal.Members.Log.Databases;
 
 /// <summary>
 /// Checks the databases that will hold journal and snapshots, so that a program can report problems before it starts an actor system. The
 /// same check runs automatically when the first stream starts.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DatabaseCheck
+internal static class DatabaseCheck
 {
     /// <summary>
     /// Runs the check, which changes nothing. It is skipped unless journal or snapshots are in a SQLite or PostgreSQL database.

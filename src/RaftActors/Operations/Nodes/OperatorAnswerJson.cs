@@ -1,16 +1,13 @@
-using System.ComponentModel;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Operations.Nodes;
 
-namespace RaftActors;
+namespace RaftActors.Internal.Operations.Nodes;
 
 /// <summary>
 /// The answers of <see cref="IStreamOperator"/> as one JSON object on one line: what <c>raftactors</c> prints and what nodes send each
 /// other.
 /// <c>outcome</c> is done, refused or unknown; the other keys give details. Keys are only ever added.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class OperatorAnswerJson
+internal static class OperatorAnswerJson
 {
     /// <summary>The answer for a success without details.</summary>
     public static string Done => """{"outcome":"done"}""";
