@@ -27,6 +27,9 @@ internal sealed class OwnJobs : Feature
     /// <summary>The latest term in which a run has ended with a write that may still be applied.</summary>
     private Term _spoiledIn;
 
+    /// <summary>The latest term in which this member has given up a grant.</summary>
+    private Term _gaveUpIn;
+
     /// <summary>When the term or the leader last changed.</summary>
     private TimeSpan _leaderSince;
 
@@ -47,6 +50,12 @@ internal sealed class OwnJobs : Feature
 
     /// <inheritdoc cref="JobOrders.Known"/>
     public (NodeId Member, string Job)[] Known { get; private set; } = [];
+
+    /// <summary>
+    /// True until another member that leads knows that this one has given up its jobs. A stop would lose that report, and the leader would
+    /// start no successor before it takes this member for dead.
+    /// </summary>
+    public bool DelaysStop => HasLeader && !_member.Leads && _gaveUpIn == Term && _reportedIn != Term;
 
     private Term Term => _member.Raft.Term;
 
@@ -223,7 +232,11 @@ internal sealed class OwnJobs : Feature
 
     private bool IsGranted(Slot slot) => slot.Grant is not null && slot.GrantedIn == Term;
 
-    private Slot Renew(string job, Slot slot) => _slots[job] = new Slot { Ticket = slot.Ticket + 1 };
+    private Slot Renew(string job, Slot slot)
+    {
+        _gaveUpIn = IsGranted(slot) ? Term : _gaveUpIn;
+        return _slots[job] = new Slot { Ticket = slot.Ticket + 1 };
+    }
 
     private void Cancel(Slot slot, IJobRun run, TimeSpan timeout)
     {

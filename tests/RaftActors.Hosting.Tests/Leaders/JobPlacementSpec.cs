@@ -64,7 +64,7 @@ public sealed class JobPlacementSpec
         RecordedService first = await runs.OnlyAsync();
 
         await cluster.StopAsync(first.Node);
-        await DelayAsync(5);
+        await DelayAsync(2);
 
         Assert.True(Assert.Single(runs.Active).Leader.Term > first.Leader.Term);
     }

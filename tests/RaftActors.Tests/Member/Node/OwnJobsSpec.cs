@@ -52,6 +52,19 @@ public sealed class OwnJobsSpec
         Assert.True(_job.IsCancelled);
     }
 
+    [Fact]
+    public void Stop_must_wait_until_the_leader_knows_that_the_run_has_ended()
+    {
+        _job.IsShuttingDown = true;
+        _job.HasReturned = true;
+
+        _own.Handle(new JobsChanged());
+        Assert.True(_own.DelaysStop);
+
+        Order(revision: 4);
+        Assert.False(_own.DelaysStop);
+    }
+
     private void Order(long revision) => _own.Handle(
         new ReplicaEnvelope(new NodeId(2), new Term(1), new JobOrders(1, revision, [new JobGrant("job", 0, default, false)], [])));
 }

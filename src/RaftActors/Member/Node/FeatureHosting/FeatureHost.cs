@@ -3,6 +3,7 @@ using RaftActors.Features;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
+using RaftActors.Features.Jobs;
 using RaftActors.Features.Keys;
 using RaftActors.Features.Migrations;
 using RaftActors.Features.Readers;
@@ -173,12 +174,13 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
 
     /// <summary>
     /// Tells the features that the member is stopping, after it has answered its requests. Returns false while the stop has to wait for the
-    /// last checkpoint to be stored or given up. That is a hash of the state, against which the next start checks its replay.
+    /// last checkpoint to be stored or given up. That is a hash of the state, against which the next start checks its replay. It also waits
+    /// for the leader to learn that this member's jobs have ended.
     /// </summary>
     public bool TryFinish()
     {
         Step(new Stopping());
-        return !Core.Get<Checkpoints>().DelaysStop;
+        return !Core.Get<Checkpoints>().DelaysStop && !Core.Get<OwnJobs>().DelaysStop;
     }
 
     /// <summary>
