@@ -17,6 +17,9 @@ public sealed class Drive
     private readonly SortedDictionary<string, Inode> _names = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Inode> _syncedNames = new(StringComparer.Ordinal);
 
+    /// <summary>The paths that may differ between those two, so that the sync of a folder need not look at all files.</summary>
+    private readonly HashSet<string> _changedNames = new(StringComparer.Ordinal);
+
     public Drive(string folder)
     {
         Folder = Directory.CreateDirectory(folder).FullName;
@@ -101,6 +104,7 @@ public sealed class Drive
             foreach ((string path, Inode file) in _syncedNames)
             {
                 copy._syncedNames[InCopy(path)] = copies.GetValueOrDefault(file) ?? new Inode(copy) { Synced = file.Synced };
+                copy._changedNames.Add(InCopy(path));
             }
 
             return copy;
@@ -206,19 +210,31 @@ public sealed class Drive
     {
         folder = Path.TrimEndingDirectorySeparator(folder);
         Substitutes.Threads.Sleep(1);
-        In(folder, _syncedNames).ForEach(name => _syncedNames.Remove(name.Key));
-        In(folder, _names).ForEach(name => _syncedNames.Add(name.Key, name.Value));
+        foreach (string path in _changedNames.Where(path => IsIn(folder, path)).ToArray())
+        {
+            _changedNames.Remove(path);
+            _syncedNames.Remove(path);
+            if (_names.TryGetValue(path, out Inode? file))
+            {
+                _syncedNames.Add(path, file);
+            }
+        }
     }
 
     internal void OnOpened(string path, SafeFileHandle handle)
     {
-        _names.TryAdd(path, new Inode(this) { Path = path });
+        if (_names.TryAdd(path, new Inode(this) { Path = path }))
+        {
+            _changedNames.Add(path);
+        }
+
         Open.Add(handle, _names[path]);
     }
 
     /// <param name="to">Null if the file was deleted.</param>
     internal void OnMoved(string from, string? to)
     {
+        _changedNames.Add(from);
         if (_names.Remove(from, out Inode? file) && (file.Path = to) is not null)
         {
             OnMoved(to!, null);
@@ -234,7 +250,9 @@ public sealed class Drive
         Open.TryGetValue(handle, out Inode? file) && file.Drive.RemembersSyncs ? file : null;
 
     private static List<KeyValuePair<string, Inode>> In(string folder, SortedDictionary<string, Inode> names) =>
-        [.. names.Where(name => Path.GetDirectoryName(name.Key.AsSpan()).SequenceEqual(folder))];
+        [.. names.Where(name => IsIn(folder, name.Key))];
+
+    private static bool IsIn(string folder, string path) => Path.GetDirectoryName(path.AsSpan()).SequenceEqual(folder);
 
     private static byte[] Tear(byte[] synced, byte[] written)
     {
@@ -287,6 +305,7 @@ public sealed class Drive
     private Inode Add(string path, byte[] content, byte[] synced)
     {
         Write(path, content);
+        _changedNames.Add(path);
         return _names[path] = new Inode(this) { Path = path, Synced = synced };
     }
 
