@@ -14,8 +14,8 @@ internal sealed class EfContexts
     [
         .. from routine in graph.Routines
            where routine.Operations.Any(PassesConnection)
-           from operation in routine.Operations
-           from type in operation.Type is INamedTypeSymbol named ? named.TypeArguments.Add(named) : []
+           from creation in routine.Operations.OfType<IObjectCreationOperation>()
+           from type in creation.Type is INamedTypeSymbol named ? named.TypeArguments.Add(named) : []
            where type.Is(DbContext)
            select type,
     ];
