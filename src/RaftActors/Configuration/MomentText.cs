@@ -53,6 +53,8 @@ internal static partial class MomentText
             return null;
         }
 
+        // The log's time has whole milliseconds.
+        time = time.AddTicks(-(time.Ticks % TimeSpan.TicksPerMillisecond));
         if (!parts["date"].Success)
         {
             // A time alone is the latest one that has passed.
