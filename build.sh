@@ -11,7 +11,7 @@ targets() {
                       --configuration=Debug|Release
   ./build.sh test     build and run the quick tests; closes with the slowest classes and 'N passed, N failed, N skipped'
                       --all (also real processes, packages, released data and examples) --rest (only those)
-                      --extended (instead, long seed runs, other runtimes and older releases; with --all, everything)
+                      --extended (instead, long seed runs, other runtimes and the previous release; with --all, everything)
                       --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): not only quick tests
                       --jobs=N (projects at once; the default is one more than there are cores)
                       --analyzers (compile with them) --no-build (test what has been compiled before)
@@ -19,7 +19,7 @@ targets() {
                       --shard=2/3 (one of three parts, by measured times)
                       --resume (skip what has passed with the same sources) --resume=any-commit (or with others, and report which)
                       --record-times (write this run's times to tests/Runner/Times.txt, which orders and shards the projects)
-                      RAFT_BUILD_CACHE moves the cache of precompiled libraries and earlier releases from ~/.cache/raftactors/builds
+                      RAFT_BUILD_CACHE moves the cache of precompiled libraries and the last release from ~/.cache/raftactors/builds
   ./build.sh search   the nightly search for defects, which takes hours: fresh lives, and the hunt for mutants with them
                       --project=NAME --filter=EXPRESSION --resume --no-build (as for test)
   ./build.sh demo     the main job: three processes, real input, kill -9 of the leader, nothing lost

@@ -31,7 +31,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The upgrade tests build earlier releases from the history.
+          fetch-depth: 0 # The upgrade tests build the previous release from the history.
           persist-credentials: false
       - id: dotnet
         uses: actions/setup-dotnet@v5

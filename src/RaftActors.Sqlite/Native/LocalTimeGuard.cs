@@ -25,7 +25,7 @@ internal static unsafe class LocalTimeGuard
         set => Switch.Value = value;
     }
 
-    /// <summary>Installs the guard, once for the process.</summary>
+    /// <summary>Installs the guard, once for each copy of this library in the process.</summary>
     /// <exception cref="NotSupportedException">The library was built without that possibility.</exception>
     public static void Install()
     {

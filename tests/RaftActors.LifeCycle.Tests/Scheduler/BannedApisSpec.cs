@@ -14,7 +14,7 @@ public sealed class BannedApisSpec
     [InlineData("RaftActors.Features")]
     [InlineData("RaftActors.Hosting", "EphemeralPort", "TestNode")]
     [InlineData("RaftActors.Journal")]
-    [InlineData("RaftActors.Node", "PeerPort", "Cultures", "SecretCommand", "SimulatedSeeds")]
+    [InlineData("RaftActors.Node", "PeerPort", "Cultures", "SecretCommand")]
     [InlineData("RaftActors.Persistence")]
     [InlineData("RaftActors.Protocol")]
     [InlineData("RaftActors.Serialization")]

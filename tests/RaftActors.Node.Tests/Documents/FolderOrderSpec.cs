@@ -66,10 +66,10 @@ public sealed class FolderOrderSpec
             select type.Name);
     }
 
-    // The others test our assumptions about Akka.NET, support the tests, and test the serializer's project.
+    // The others test our assumptions about Akka.NET and the frozen formats, support the tests, and test the serializer's project.
     [Fact]
     public void The_tests_must_mirror_the_folders() => Assert.Equal(
-        [".", "Akka", "Support", "Values"],
+        [".", "Akka", "Compatibility", "Support", "Values"],
         RuntimeSources.FoldersOf(Path.Combine(Repository.Root, "tests", "RaftActors.Tests")).Except(_order).Order());
 
     [Fact]

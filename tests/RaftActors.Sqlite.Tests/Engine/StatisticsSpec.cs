@@ -129,7 +129,7 @@ public sealed class StatisticsSpec : IDisposable
     {
         _store.Engine.UseFormat(1);
 
-        Assert.Contains("0.4.0", _store.Apply("ANALYZE"));
+        Assert.Contains("before the upgrade of RaftActors is finalized", _store.Apply("ANALYZE"));
         Assert.Contains("by_status", Plan(_store));
     }
 

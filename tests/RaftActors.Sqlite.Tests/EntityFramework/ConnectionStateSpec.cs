@@ -55,7 +55,7 @@ public sealed class ConnectionStateSpec : IDisposable
     {
         SqliteException refusal = Assert.Throws<SqliteException>(() => CommitOf(sql, (SqlOptions)options, followsSqlite: false));
 
-        Assert.Contains("Finalize the upgrade", refusal.Message);
+        Assert.Contains("is finalized. Run 'raftactors finalize'", refusal.Message);
     }
 
     [Fact]

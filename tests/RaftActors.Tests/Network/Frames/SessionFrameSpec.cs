@@ -70,7 +70,8 @@ public sealed class SessionFrameSpec : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public void Grant_must_be_written_and_read_as_it_was_frozen()
     {
-        const string Frozen = "01000000" + "00010000" + "60ea000000000000";
+        // The second byte is the flag that a client of release 0.7.0 looks for.
+        const string Frozen = "01010000" + "00010000" + "60ea000000000000";
         Assert.Equal(Frozen, Convert.ToHexString(SessionGrant.Encode(new SessionLimits(TimeSpan.FromMinutes(1), 1000, 256, 65536))), ignoreCase: true);
         SessionGrant grant = new(7, TimeSpan.FromMinutes(1), 256);
         Assert.Equal(grant, SessionGrant.Of(new ProposalCommitted(new LogIndex(7), new Term(1), Convert.FromHexString(Frozen + "ff"))));
