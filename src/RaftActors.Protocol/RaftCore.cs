@@ -102,6 +102,11 @@ internal sealed partial class RaftCore
     public RaftCore(RaftOptions options, IEnumerable<RaftEvent> journal, LogIndex? stateAt = null)
     {
         options.Validate();
+        if (options.Incarnation == 0)
+        {
+            throw new ArgumentException($"{nameof(RaftOptions.Incarnation)} must be above 0.", nameof(options));
+        }
+
         _state = new RaftState(options);
 
         // Read contexts start at a random number, so that no two runs use the same ones. The shift leaves room to count upwards.

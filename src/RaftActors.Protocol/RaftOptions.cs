@@ -298,22 +298,9 @@ internal sealed record RaftOptions
 
     /// <summary>
     /// The incarnation ID that this member stores if its journal has none: a number above 0 that no other start of any member generates. A
-    /// changed ID shows peers that the member has lost its journal. With 0 the member has none, and they cannot tell.
+    /// changed ID shows peers that the member has lost its journal.
     /// </summary>
     public ulong Incarnation { get; init; }
-
-    /// <summary>
-    /// True if streams have random identities: this member generates one from <see cref="RandomSeed"/> as the first leader, and ignores
-    /// members with another one. False makes it behave like a release without identities.
-    /// </summary>
-    public bool Identifies { get; init; }
-
-    /// <summary>
-    /// True if <see cref="Membership"/> only seeds an empty journal: the member asks the listed nodes whether the stream exists, stores how
-    /// its history began (a <see cref="Founding"/>), and uses that from then on. Needs <see cref="Identifies"/> and an
-    /// <see cref="Incarnation"/>. False: it behaves like releases up to 0.2.0.
-    /// </summary>
-    public bool StoresFounding { get; init; }
 
     /// <summary>
     /// True if a member with an empty journal founds the stream (starts it for the first time) only when every configured node has answered
@@ -361,7 +348,6 @@ internal sealed record RaftOptions
         Require(rule is null, nameof(Membership), Membership.Quorum, $"a quorum rule that fits its members: {rule}");
         Require(PrioritySwitchAfter >= TimeSpan.Zero, nameof(PrioritySwitchAfter), PrioritySwitchAfter, "0 or above");
         Require(MaxClockDrift is >= 0 and < 1, nameof(MaxClockDrift), MaxClockDrift, "0 or above, and below 1");
-        Require(!StoresFounding || (Identifies && Incarnation != 0), nameof(StoresFounding), true, "only with an identity and incarnation");
         Require(CatchUpMargin >= 0, nameof(CatchUpMargin), CatchUpMargin, "0 or above");
         Require(CatchUpRounds > 0, nameof(CatchUpRounds), CatchUpRounds, "above 0");
         Require(CatchUpTimeout > TimeSpan.Zero, nameof(CatchUpTimeout), CatchUpTimeout, "above 0");

@@ -76,10 +76,10 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
     {
         int hint = mutant switch
         {
-            Mutant.LeaseIgnoresDrift => 425,
-            Mutant.LeaseSurvivesTransfer => 340,
+            Mutant.LeaseIgnoresDrift => 302,
+            Mutant.LeaseSurvivesTransfer => 370,
             Mutant.VoteComparesLengthFirst or Mutant.ReadWithoutQuorum => 124,
-            Mutant.LostJournalsCount => 253,
+            Mutant.LostJournalsCount => 66,
             Mutant.HoldIsConfirmedBeforeItIsApplied => 44,
             Mutant.SkipIgnoresSilentMembers => 113,
             Mutant.TransferIgnoresBacklog => 118,

@@ -2,7 +2,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// How a member's history began. It is durable before the member votes or acknowledges anything, and from then on replaces the
-/// configured membership (<see cref="RaftOptions.StoresFounding"/>).
+/// configured membership.
 /// </summary>
 /// <param name="Node">The node that owns the journal.</param>
 /// <param name="Membership">The membership in force before the first membership entry; empty when it is not known.</param>

@@ -71,7 +71,7 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     /// an older release has stored none.
     /// </summary>
     /// <exception cref="ArgumentException">The journal contradicts the configuration.</exception>
-    public void OnRecovered() => _migratedFounding = state.Options.StoresFounding ? FoundingMigration.Check(state) : null;
+    public void OnRecovered() => _migratedFounding = FoundingMigration.Check(state);
 
     /// <summary>
     /// Called when the member starts. Stores its incarnation ID (which identifies its journal), and its founding record (the membership
@@ -93,7 +93,7 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     /// </summary>
     public void Greet()
     {
-        if (state.Options.StoresFounding && state.Founding is not null)
+        if (state.Founding is not null)
         {
             AskEach(state.Configured.Peers(state.Self).Where(id => state.Membership.Find(id) is null));
         }
@@ -158,11 +158,6 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     /// </summary>
     public bool Admits(RaftInput.Received received)
     {
-        if (!state.Options.StoresFounding)
-        {
-            return true;
-        }
-
         if (!introductions.MaySpeak)
         {
             Hold(received);
@@ -225,13 +220,13 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
             return true;
         }
 
-        if (received.Identity == StreamIdentity.Unknown || IsKnownIncarnation(received))
+        if (IsKnownIncarnation(received))
         {
             MarkVerified(received);
             return true;
         }
 
-        // Older releases answer no introduction from another generation, so such a message could wait for ever.
+        // Such a message is not processed, but tells one side of the recovery. It need not wait if the histories may be the same.
         bool mayShareHistory = !state.LogIdentity.IsAnotherThan(received.Identity) && !Conflicts.Has(received.From);
         bool mayPassUnverified = state.Identity.IsGiven || !state.Founding!.IsExact || received.Message is RecoveryNotice;
         if (received.Generation != state.Generation && mayShareHistory && mayPassUnverified)
@@ -260,14 +255,8 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     {
         if (peer.Membership is null)
         {
-            // An older release cannot say more. Its identity is adopted only if it counts this node as a member.
-            bool isTrusted = !received.Identity.IsGiven || state.LogIdentity == received.Identity || TreatsAsMember(received);
-            if (isTrusted)
-            {
-                MarkVerified(received);
-            }
-
-            return isTrusted;
+            // It only shows that the sender has another identity, and says nothing that could verify it.
+            return false;
         }
 
         if (peer.Founding is null)
@@ -326,9 +315,6 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
             Introduction { Membership: not null } peer => _survey.Hear(from, peer),
             RecoveryNotice notice when notice.Membership.Find(state.Self) is not null =>
                 new(state.Self, StreamMembership.Empty, IsExact: false, Joins: true),
-            RecoveryNotice => null,
-            _ when message is Introduction || received.Identity == StreamIdentity.Unknown =>
-                _survey.HearOlder(from, message.Term, TreatsAsMember(received)),
             _ => null,
         };
         if (founding is not null)
@@ -369,19 +355,6 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
             AskEach(_survey.Files.Unconfirmed);
         }
     }
-
-    /// <summary>
-    /// True if the message, or the one held from its sender, shows that the sender counts this node as a member of its stream. A peer of an
-    /// older release sends no membership, so this is the only evidence.
-    /// </summary>
-    private bool TreatsAsMember(RaftInput.Received received) => received.Message switch
-    {
-        Introduction peer => peer.Asks
-            || peer.Known.Any(m => m.Member == state.Self)
-            || (_held.TryGetValue((received.From, false), out RaftInput.Received? earlier) && TreatsAsMember(earlier)),
-        RequestVoteReply reply => reply.Granted,
-        var other => IsRequest(other),
-    };
 
     /// <summary>
     /// Writes the founding record (the membership that this member's history begins with) to the journal. It does nothing for null, which

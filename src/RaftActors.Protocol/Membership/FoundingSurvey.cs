@@ -9,7 +9,6 @@ internal sealed class FoundingSurvey(RaftState state)
     // The nodes whose latest answer was a veto. It holds while they are down, as they are for their restore.
     private readonly SortedSet<NodeId> _vetoes = [];
     private TimeSpan? _quorumSince;
-    private NodeId _olderHolder;
 
     /// <summary>What the listed nodes have said about their files to import.</summary>
     public FileComparison Files { get; } = new(state);
@@ -25,11 +24,6 @@ internal sealed class FoundingSurvey(RaftState state)
     {
         get
         {
-            if (!_olderHolder.IsNone)
-            {
-                return $"node {_olderHolder} already holds this stream. This node waits to be added with 'raftactors members add'";
-            }
-
             IEnumerable<string> open = Listed.Peers(state.Self).Select(WhyWaitsFor).OfType<string>();
             string needed = Files.IsNeeded ? "all"
                 : state.Options.WaitsForAllFounders ? "all (wait-for-all-founders)"
@@ -43,7 +37,7 @@ internal sealed class FoundingSurvey(RaftState state)
     /// <summary>The record of a founder, once enough listed nodes are empty and have the same list; null before.</summary>
     public Founding? Conclude()
     {
-        if (Listed.Members.IsEmpty || !_olderHolder.IsNone || state.Options.VetoesFounding || _vetoes.Count > 0)
+        if (Listed.Members.IsEmpty || state.Options.VetoesFounding || _vetoes.Count > 0)
         {
             return null;
         }
@@ -144,18 +138,6 @@ internal sealed class FoundingSurvey(RaftState state)
         bool isNewFounder = theirs.IsExact && theirs.Membership.Find(state.Self) is not null
             && peer.Membership.JoinedAt(state.Self) == EntryId.Zero && !peer.Known.Any(m => m.Member == state.Self);
         return !isNewFounder ? Joining(theirs) : leads ? theirs with { Node = state.Self, Joins = false } : null;
-    }
-
-    /// <summary>An older release cannot say how its stream was founded. It can only treat this node as a member, or not.</summary>
-    public Founding? HearOlder(NodeId from, Term term, bool treatsAsMember)
-    {
-        if (treatsAsMember)
-        {
-            return new Founding(state.Self, Listed, IsExact: false, Joins: Listed.Members.IsEmpty);
-        }
-
-        _olderHolder = term > Term.Zero ? from : _olderHolder;
-        return null;
     }
 
     /// <summary>What is missing from one listed node, in words; null for nothing.</summary>

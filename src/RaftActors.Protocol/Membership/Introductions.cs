@@ -103,7 +103,7 @@ internal sealed class Introductions
     /// <param name="founding">A founding record to store with it; null for none.</param>
     public void Begin(Founding? founding)
     {
-        if (Known.Own == 0 && _state.Options.Incarnation != 0)
+        if (Known.Own == 0)
         {
             bool isOfOldJournal = _state.Log.Last != EntryId.Zero;
             _state.Persist(new IncarnationTaken(_state.Options.Incarnation) { Founding = founding });
@@ -266,7 +266,7 @@ internal sealed class Introductions
     /// True while this member knows neither the stream's identity nor a leader. It keeps asking its peers, because it accepts an unknown
     /// leader only after a known member has told it the identity.
     /// </summary>
-    private bool AwaitsStreamIdentity => _state.Options.Identifies && !_state.Identity.IsGiven && _state.Leader.IsNone;
+    private bool AwaitsStreamIdentity => !_state.Identity.IsGiven && _state.Leader.IsNone;
 
     /// <summary>
     /// Decides about a message by its sender's incarnation ID. A vote or acknowledgement counts only if that ID is the one that is durably
@@ -522,12 +522,12 @@ internal sealed class Introductions
             known.Add(_state.Loss.Former!);
         }
 
-        Introduction introduction = new(_state.Term, context, asks, known.ToImmutable());
-        if (_state.Options.StoresFounding)
+        Introduction introduction = new(_state.Term, context, asks, known.ToImmutable())
         {
-            introduction = introduction with { Membership = membership, Founding = _state.Founding, LogIdentity = _state.LogIdentity };
-        }
-
+            Membership = membership,
+            Founding = _state.Founding,
+            LogIdentity = _state.LogIdentity,
+        };
         if (_state.IsUnfounded)
         {
             RaftOptions options = _state.Options;
@@ -536,7 +536,7 @@ internal sealed class Introductions
 
         if (_state.IsUnfounded && _state.Options.VetoesFounding)
         {
-            // Releases up to 0.6.0 ignore the veto. Without a list, they at least do not count this node as a founder.
+            // Without a list, nobody counts this node as a founder.
             introduction = introduction with { Membership = StreamMembership.Empty, VetoesFounding = true };
         }
 

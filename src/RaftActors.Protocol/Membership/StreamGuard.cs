@@ -20,21 +20,9 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 
     /// <summary>
     /// The stream identity that this member puts into its outgoing frames, so that receivers can reject messages of another cluster. It is
-    /// <see cref="StreamIdentity.None"/> while the stream has none yet, and <see cref="StreamIdentity.Unknown"/> if identities are turned
-    /// off.
+    /// <see cref="StreamIdentity.None"/> while the stream has none yet.
     /// </summary>
-    public StreamIdentity Spoken
-    {
-        get
-        {
-            if (!state.Options.Identifies)
-            {
-                return StreamIdentity.Unknown;
-            }
-
-            return state.Identity.IsGiven ? state.Identity : StreamIdentity.None;
-        }
-    }
+    public StreamIdentity Spoken => state.Identity.IsGiven ? state.Identity : StreamIdentity.None;
 
     /// <summary>
     /// Checks the stream identity in a message's frame, before the protocol sees its term. A member that has no identity yet adopts and
@@ -44,11 +32,6 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
     public bool Admits(RaftInput.Received received)
     {
         StreamIdentity theirs = received.Identity;
-        if (!state.Options.Identifies || theirs == StreamIdentity.Unknown)
-        {
-            return true;
-        }
-
 #if RAFT_MUTANTS
         if (Mutants.Active == Mutant.StreamsAreMixed)
         {
@@ -72,21 +55,20 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 
         if (state.Leadership?.Find(received.From) is { } peer)
         {
-            peer.KnowsIdentities = true;
+            peer.HasSpoken = true;
         }
 
         return true;
     }
 
     /// <summary>
-    /// Runs at the end of every step of a leader. If the stream was stored without an identity, it appends the entry that gives it one,
-    /// once every peer is known to support identities. An older peer could forget the identity with its next snapshot, and give the stream
-    /// another one when it leads. Every peer must also have the current membership: one that lags may not know this leader, and would not
-    /// accept the identity from it.
+    /// Runs at the end of every step of a leader. If the stream was stored without an identity, it appends the entry that gives it one.
+    /// Every peer must have spoken, and have the current membership: one that lags may not know this leader, and would not accept the
+    /// identity from it.
     /// </summary>
     public void Continue(Leadership leadership)
     {
-        bool isDue = state.Options.Identifies && !state.Identity.IsGiven && !state.Memberships.Identified.Identity.IsGiven
+        bool isDue = !state.Identity.IsGiven && !state.Memberships.Identified.Identity.IsGiven
             && state.CommitIndex >= leadership.NoOp && leadership.Transfer is null;
         if (!isDue)
         {
@@ -95,7 +77,7 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 
         foreach (PeerProgress peer in leadership.Peers)
         {
-            if (!peer.KnowsIdentities || peer.Match < state.Memberships.CurrentIndex)
+            if (!peer.HasSpoken || peer.Match < state.Memberships.CurrentIndex)
             {
                 return;
             }

@@ -12,7 +12,7 @@ namespace RaftActors.Protocol;
 /// <param name="Known">What the sender knows of the other members in force. While it waits to be healed, also its own former ID.</param>
 internal sealed record Introduction(Term Term, ulong Context, bool Asks, ImmutableArray<MemberMet> Known) : PeerMessage(Term), IMayLeaveAtOnce
 {
-    /// <summary>The sender's membership in force, or its list while it has no founding record; null from older releases.</summary>
+    /// <summary>The sender's membership in force, or its list while it has no founding record; null in a notice to a stranger.</summary>
     public StreamMembership? Membership { get; init; }
 
     /// <summary>The sender's durable founding record; null when it has none.</summary>

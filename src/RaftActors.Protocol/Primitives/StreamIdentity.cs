@@ -8,17 +8,17 @@ namespace RaftActors.Protocol;
 /// readers skip.
 /// </summary>
 /// <param name="Value">
-/// 0: the sender does not support identities; 1: the stream has none yet, as far as the sender knows; above that: the identity.
+/// 0: the frame or record names none; 1: the stream has none yet, as far as the sender knows; above that: the identity.
 /// </param>
 public readonly record struct StreamIdentity(uint Value)
 {
     /// <summary>The highest identity, since only 24 bits are stored and sent.</summary>
     public const uint Highest = 0xFFFFFF;
 
-    /// <summary>The sender is an older version without identities.</summary>
+    /// <summary>The frame or record does not say.</summary>
     public static StreamIdentity Unknown => default;
 
-    /// <summary>The value of a sender that supports identities, but whose stream has none yet.</summary>
+    /// <summary>The value of a sender whose stream has none yet.</summary>
     public static StreamIdentity None => new(1);
 
     /// <summary>True for an actual identity; false for <see cref="Unknown"/> and <see cref="None"/>.</summary>

@@ -172,7 +172,7 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         && leadership is { Change: null, IsHealing: false }
         && leadership.Reads.Count == 0
         && !state.Membership.IsJoint
-        && (!state.Options.Identifies || state.Identity.IsGiven)
+        && state.Identity.IsGiven
         && !state.Timers.IsRunning(RaftTimer.Spared)
         && !IsPreferredLeaderReachable(leadership);
 

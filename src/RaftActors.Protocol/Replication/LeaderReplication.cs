@@ -82,7 +82,7 @@ internal sealed class LeaderReplication
     private void AppendNoOp(Leadership leadership)
     {
         // With an empty log, no other identity can be in use: an entry that a former leader had committed would be in this log.
-        bool isNewStream = _state.Options.Identifies && !_state.Identity.IsGiven && _state.Log.Last == EntryId.Zero;
+        bool isNewStream = !_state.Identity.IsGiven && _state.Log.Last == EntryId.Zero;
         ProposedEntry entry = new(EntryKind.NoOp, isNewStream ? NewIdentity() : default);
         LogIndex index = Epochs.FirstIndex(_state.Term, _state.Log.Last);
         _state.Persist(new EntriesAppended(EntryBatch.AfterGap(_state.Term, leadership.NoOp, index, entry)));

@@ -207,10 +207,10 @@ internal sealed class PeerProgress
     }
 
     /// <summary>
-    /// True once the peer's messages have shown that its release stores a stream identity. An existing stream gets an identity only when
-    /// this holds for all peers.
+    /// True once this leader has had a message of this stream from the peer. A stream that was stored without an identity gets one only
+    /// when this holds for all peers.
     /// </summary>
-    public bool KnowsIdentities { get; set; }
+    public bool HasSpoken { get; set; }
 
     /// <summary>
     /// True if full consensus may wait for this peer: it is not getting a snapshot, paused or removed, and has not lost its journal.

@@ -19,7 +19,7 @@ internal sealed partial class RaftState
     /// True while this member has yet to store its founding record, which names the members that the stream began with. It may ask for
     /// pre-votes, which bind nobody, and do nothing else.
     /// </summary>
-    public bool IsUnfounded => Options.StoresFounding && Founding is null;
+    public bool IsUnfounded => Founding is null;
 
     /// <summary>
     /// The stream's random identity, or else the one that an uncommitted entry of this log proposes; unset if there is neither. Members
@@ -43,11 +43,11 @@ internal sealed partial class RaftState
     /// <summary>
     /// Takes a founding record (the members that the stream began with) from a journal event, and makes its members the initial membership
     /// in place of the configured ones. So a changed member list in the settings cannot change who votes. Does nothing if there is no
-    /// record, or founding records are not in use.
+    /// record.
     /// </summary>
     private void AdoptFounding(Founding? founding)
     {
-        if (founding is null || !Options.StoresFounding)
+        if (founding is null)
         {
             return;
         }
@@ -70,7 +70,7 @@ internal sealed partial class RaftState
     /// </summary>
     private void NoteFirstCommit()
     {
-        if (Options.StoresFounding && Identity.IsGiven)
+        if (Identity.IsGiven)
         {
             HeardOfCommit(LogIndex.Zero.Next);
         }

@@ -467,8 +467,7 @@ internal sealed partial class RaftState
     /// </summary>
     private void AdoptIdentity()
     {
-        bool lacksIdentity = Options.Identifies && !Identity.IsGiven;
-        if (lacksIdentity && Memberships.Identified is { Identity.IsGiven: true } given && given.At <= CommitIndex)
+        if (!Identity.IsGiven && Memberships.Identified is { Identity.IsGiven: true } given && given.At <= CommitIndex)
         {
             PersistIdentity(given.Identity);
         }

@@ -24,23 +24,24 @@ public class CoreBenchmarks
     {
         _entries = [.. Enumerable.Range(0, Entries).Select(_ => new ProposedEntry(EntryKind.Normal, _data))];
         _mark = JournalMark.Zero;
-        _core = new RaftCore(
-            new RaftOptions
-            {
-                Self = new NodeId(1),
-                Membership = new StreamMembership([.. Enumerable.Range(1, 3).Select(i => new Member(new NodeId((uint)i), MemberKind.Voter, $"host:{i}"))]),
-                ElectionTimeoutMin = TimeSpan.FromSeconds(1),
-                ElectionTimeoutMax = TimeSpan.FromSeconds(2),
-                HeartbeatInterval = TimeSpan.FromMilliseconds(100),
-                PreVote = false,
-                CheckQuorum = false,
-                RandomSeed = 7,
-            },
-            []);
+        RaftOptions options = new()
+        {
+            Self = new NodeId(1),
+            Membership = new([.. Enumerable.Range(1, 3).Select(i => new Member(new NodeId((uint)i), MemberKind.Voter, $"host:{i}"))]),
+            ElectionTimeoutMin = TimeSpan.FromSeconds(1),
+            ElectionTimeoutMax = TimeSpan.FromSeconds(2),
+            HeartbeatInterval = TimeSpan.FromMilliseconds(100),
+            PreVote = false,
+            CheckQuorum = false,
+            RandomSeed = 7,
+            Incarnation = FoundedMember.Incarnation,
+        };
+        EntryBatch first = EntryBatch.Create(new Term(1), new LogIndex(1), _entries);
+        _core = new RaftCore(options, [.. FoundedMember.Journal(options), new EntriesAppended(first)]);
         Step(new RaftInput.Start());
         Step(new RaftInput.Campaign());
         Confirm();
-        Step(new RaftInput.Received(new NodeId(2), new RequestVoteReply(_core.Term, _core.Term, false, true)));
+        Step(FoundedMember.From(new NodeId(2), new RequestVoteReply(_core.Term, _core.Term, false, true)));
         if (_core.Role != Role.Leader)
         {
             throw new InvalidOperationException("The core was to lead.");
@@ -80,7 +81,8 @@ public class CoreBenchmarks
                         _mark = persist.Mark;
                         break;
                     case Effect.Send { Message: AppendEntries append } send:
-                        answers.Enqueue(new RaftInput.Received(send.To, new AppendEntriesReply(append.Term, append.Token, true, append.LastIndex)));
+                        AppendEntriesReply reply = new(append.Term, append.Token, true, append.LastIndex);
+                        answers.Enqueue(FoundedMember.From(send.To, reply));
                         break;
                 }
             }

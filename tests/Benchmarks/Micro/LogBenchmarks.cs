@@ -20,13 +20,13 @@ public class LogBenchmarks
     {
         ProposedEntry[] entries = [.. Enumerable.Range(0, Entries).Select(_ => new ProposedEntry(EntryKind.Normal, new byte[128]))];
         _batches = [.. Enumerable.Range(0, Batches).Select(i => EntryBatch.Create(new Term(1), new LogIndex(1 + ((long)i * Entries)), entries))];
-        _journal = [new TermState(new Term(1), new NodeId(2)), .. _batches.Select(b => new EntriesAppended(b))];
+        _journal = [.. FoundedMember.Journal(Options()), .. _batches.Select(b => new EntriesAppended(b))];
     }
 
     [Benchmark(OperationsPerInvoke = Batches)]
     public LogIndex Append()
     {
-        RaftCore core = new(Options(), []);
+        RaftCore core = new(Options(), FoundedMember.Journal(Options()));
         core.Step(TimeSpan.FromSeconds(1), new RaftInput.Start());
         EntryId previous = EntryId.Zero;
         ulong token = 0;
@@ -34,7 +34,7 @@ public class LogBenchmarks
         foreach (EntryBatch batch in _batches)
         {
             AppendEntries append = new(new Term(1), ++token, previous, previous.Index, [batch]);
-            foreach (Effect effect in core.Step(TimeSpan.FromSeconds(1), new RaftInput.Received(new NodeId(2), append)))
+            foreach (Effect effect in core.Step(TimeSpan.FromSeconds(1), FoundedMember.From(new NodeId(2), append)))
             {
                 mark = effect is Effect.Persist persist ? persist.Mark : mark;
             }
@@ -57,5 +57,6 @@ public class LogBenchmarks
         ElectionTimeoutMax = TimeSpan.FromSeconds(2),
         HeartbeatInterval = TimeSpan.FromMilliseconds(100),
         RandomSeed = 7,
+        Incarnation = FoundedMember.Incarnation,
     };
 }

@@ -7,15 +7,30 @@ namespace RaftActors.Protocol.Tests.Driver;
 /// One core stepped by hand: the test plays the peers, the disk, the timers and the clients. Nothing reaches the disk before
 /// <see cref="Confirm"/>.
 /// </summary>
+/// <remarks>
+/// The member has founded its stream, and each peer introduces itself before it speaks. Introductions and the stream's identity are left
+/// out of the effects, unless the test has asked for them with <see cref="Introducing"/>.
+/// </remarks>
 internal sealed class CoreDriver
 {
+    private static readonly StreamIdentity OfHistory = new(0xC0FFEE);
+
+    private readonly bool _showsIdentities;
+    private readonly Dictionary<NodeId, (ulong Incarnation, StreamIdentity Identity)> _introduced = [];
     private readonly Dictionary<RaftTimer, (long Generation, TimeSpan Deadline)> _timers = [];
     private readonly Dictionary<uint, ulong> _lastTokens = [];
     private JournalMark _written;
+    private JournalMark _confirmed;
+    private StreamIdentity _inLog;
     private Fitness _peersFitness;
     private long _ticket;
 
-    private CoreDriver(RaftOptions options, IEnumerable<RaftEvent> journal) => Core = new RaftCore(options, journal);
+    private CoreDriver(RaftOptions options, IEnumerable<RaftEvent> journal, bool showsIdentities)
+    {
+        _showsIdentities = showsIdentities;
+        Core = new RaftCore(options, journal);
+        Step(new RaftInput.Start());
+    }
 
     public RaftCore Core { get; }
 
@@ -43,6 +58,7 @@ internal sealed class CoreDriver
         ElectionTimeoutMax = TimeSpan.FromMilliseconds(2000),
         HeartbeatInterval = TimeSpan.FromMilliseconds(100),
         RandomSeed = 7,
+        Incarnation = 1,
     };
 
     /// <summary>Member 1 of voters 1 to <paramref name="voters"/>, started.</summary>
@@ -51,10 +67,14 @@ internal sealed class CoreDriver
 
     public static CoreDriver Start(RaftOptions options, params RaftEvent[] journal)
     {
-        CoreDriver driver = new(options, journal);
-        driver.Step(new RaftInput.Start());
-        return driver;
+        // A log without an identity would get one by a further entry.
+        bool hasLog = journal.Any(e => e is EntriesAppended or EntriesOnDisk or LogCompacted or RecoveryForced);
+        IEnumerable<RaftEvent> identified = journal.Select(e => hasLog ? WithIdentity(e, OfHistory) : e);
+        return new CoreDriver(options, [.. identified, .. Acquaintance.Settled(options)], showsIdentities: false);
     }
+
+    /// <summary>Starts on exactly this journal, and shows all effects.</summary>
+    public static CoreDriver Introducing(RaftOptions options, params RaftEvent[] journal) => new(options, journal, showsIdentities: true);
 
     /// <summary>A member that follows member 2 in <paramref name="term"/> already, everything on disk.</summary>
     public static CoreDriver Following(long term = 1, int voters = 3, params RaftEvent[] journal)
@@ -126,29 +146,15 @@ internal sealed class CoreDriver
 
     public IReadOnlyList<Effect> Step(RaftInput input)
     {
-        Effects = [.. Core.Step(Now, input)];
-        foreach (Effect effect in Effects)
+        List<Effect> effects = [];
+        if (input is RaftInput.Received received)
         {
-            switch (effect)
-            {
-                case Effect.Persist persist:
-                    Assert.Equal(_written.Next, persist.Mark);
-                    _written = persist.Mark;
-                    Journal.Add(persist.Event);
-                    break;
-                case Effect.Send { Message: AppendEntries append } send:
-                    _lastTokens[send.To.Value] = append.Token;
-                    break;
-                case Effect.StartTimer start:
-                    _timers[start.Timer] = (start.Generation, Now + start.After);
-                    break;
-                case Effect.StopTimer stop:
-                    _timers.Remove(stop.Timer);
-                    break;
-            }
+            input = Introduce(received, effects);
         }
 
-        return Effects;
+        _confirmed = input is RaftInput.Durable durable && durable.Mark > _confirmed ? durable.Mark : _confirmed;
+        CarryOut(input, effects);
+        return Effects = effects;
     }
 
     public IReadOnlyList<Effect> Receive(uint from, PeerMessage message) => Step(new RaftInput.Received(Node(from), message));
@@ -261,4 +267,100 @@ internal sealed class CoreDriver
     public IReadOnlyList<RaftEvent> Persisted => [.. Effects.OfType<Effect.Persist>().Select(p => p.Event)];
 
     public EntryId[] EntryIds => [.. Enumerable.Range(1, (int)Core.LastEntry.Index.Value).Select(i => new EntryId(Core.TermAt(new LogIndex(i))!.Value, new LogIndex(i)))];
+
+    private static RaftEvent WithIdentity(RaftEvent fact, StreamIdentity identity) => fact switch
+    {
+        TermState state => state with { Identity = identity },
+        LogCompacted compacted => compacted with { State = compacted.State with { Identity = identity } },
+        RecoveryForced forced => forced with { State = forced.State with { Identity = identity } },
+        _ => fact,
+    };
+
+    /// <summary>Lets the sender introduce itself if it has to, and returns its message with what its frame would say.</summary>
+    private RaftInput.Received Introduce(RaftInput.Received received, List<Effect> effects)
+    {
+        if (received.Identity == StreamIdentity.Unknown)
+        {
+            received = received with { Identity = Core.Identity };
+        }
+
+        if (received.Message is Introduction bare)
+        {
+            return received with { Message = Acquaintance.Vouching(Core, bare, _inLog) };
+        }
+
+        bool isPeer = !received.From.IsNone && received.From != Core.Options.Self;
+        if (isPeer && _introduced.GetValueOrDefault(received.From) != (received.Incarnation, received.Identity))
+        {
+            _introduced[received.From] = (received.Incarnation, received.Identity);
+            CarryOut(Acquaintance.Before(received, Core, _inLog), effects);
+        }
+
+        return received;
+    }
+
+    private void CarryOut(RaftInput input, List<Effect> shown)
+    {
+        Effect[] effects = [.. Core.Step(Now, input)];
+        JournalMark? identityWrite = null;
+        for (int i = 0; i < effects.Length; i++)
+        {
+            Effect effect = effects[i];
+            Track(effect);
+            bool isIdentityWrite = effect is Effect.Persist && effects.ElementAtOrDefault(i + 1) is Effect.StreamIdentified;
+            if (_showsIdentities)
+            {
+                Show(effect, shown);
+            }
+            else if (isIdentityWrite)
+            {
+                identityWrite = _written;
+            }
+            else if (effect is Effect.Persist persist)
+            {
+                Show(persist with { Event = WithIdentity(persist.Event, default) }, shown);
+            }
+            else if (effect is not (Effect.StreamIdentified or Effect.Send { Message: Introduction }))
+            {
+                Show(effect, shown);
+            }
+        }
+
+        // A write that the test does not see must not stay unconfirmed on an idle disk.
+        if (identityWrite is { } mark && mark == _confirmed.Next)
+        {
+            _confirmed = mark;
+            CarryOut(new RaftInput.Durable(mark), shown);
+        }
+    }
+
+    private void Show(Effect effect, List<Effect> shown)
+    {
+        shown.Add(effect);
+        if (effect is Effect.Persist persist)
+        {
+            Journal.Add(persist.Event);
+        }
+    }
+
+    private void Track(Effect effect)
+    {
+        switch (effect)
+        {
+            case Effect.Persist persist:
+                Assert.Equal(_written.Next, persist.Mark);
+                _written = persist.Mark;
+                _inLog = persist.Event is EntriesAppended { Batch.Identity: { IsGiven: true } given } ? given : _inLog;
+                break;
+            case Effect.Send { Message: AppendEntries append } send:
+                _lastTokens[send.To.Value] = append.Token;
+                break;
+            case Effect.StartTimer start:
+                _timers[start.Timer] = (start.Generation, Now + start.After);
+                break;
+            case Effect.StopTimer stop:
+                _timers.Remove(stop.Timer);
+                break;
+        }
+    }
 }

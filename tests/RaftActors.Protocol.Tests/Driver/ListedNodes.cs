@@ -31,13 +31,7 @@ internal sealed class ListedNodes
         foreach (uint id in ids)
         {
             Disks.TryAdd(id, []);
-            RaftOptions options = CoreDriver.Options(list, id) with
-            {
-                Identifies = true,
-                StoresFounding = true,
-                Incarnation = ++_starts,
-                RandomSeed = _starts * 1000,
-            };
+            RaftOptions options = CoreDriver.Options(list, id) with { Incarnation = ++_starts, RandomSeed = _starts * 1000 };
             _cores[id] = new RaftCore(Options(options), [.. Disks[id]]);
             Step(id, new RaftInput.Start());
         }

@@ -310,9 +310,9 @@ public sealed class DiskHealingSpec
         _nodes.Cut = (_, _) => false;
 
         // Followers rarely speak to each other. This is node 2's answer to an earlier question of node 3.
-        _nodes.Step(3, new RaftInput.Received(new NodeId(2), IntroductionOf(2)) { Incarnation = _nodes[2].Incarnation });
-
-        Introduction IntroductionOf(uint id) => new(_nodes[id].Term, 0, false, [.. _nodes.Disks[id].OfType<MemberMet>()]);
+        RaftCore two = _nodes[2];
+        Introduction answer = Acquaintance.Vouching(two, new(two.Term, 0, false, [.. _nodes.Disks[2].OfType<MemberMet>()]), default);
+        _nodes.Step(3, new RaftInput.Received(new NodeId(2), answer) { Identity = two.Identity, Incarnation = two.Incarnation });
     }
 
     /// <summary>Runs until the leader has appended so many of the healing's three entries. Returns the disk that node 3 has lost.</summary>

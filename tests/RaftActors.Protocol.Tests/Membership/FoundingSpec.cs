@@ -203,15 +203,17 @@ public sealed class FoundingSpec
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Older_cluster_must_migrate_node_by_node(bool hadIdentity)
+    public void Data_of_an_older_cluster_must_get_its_founding_record_and_an_identity(bool hadIdentity)
     {
         FoundWithOlderRelease(hadIdentity, Three);
+        _nodes.Start(Three, Three);
         foreach (uint id in Three)
         {
-            _nodes.Start(Three, id);
             _nodes.Write($"{id}", Three);
+            _nodes.Start(Three, id);
         }
 
+        Assert.True(Assert.Single(Three.Select(id => _nodes[id].Identity).Distinct()).IsGiven);
         Assert.All(Three, id => Assert.Equal("a 1 2 3", _nodes.Values(id)));
         _nodes.Start([3], 3);
         Assert.Equal("voters 1,2,3", _nodes[3].Membership.ToString());
@@ -224,7 +226,7 @@ public sealed class FoundingSpec
     {
         FoundWithOlderRelease(hadIdentity: true, before);
         Assert.Contains(evidence, Assert.Throws<ArgumentException>(() => _nodes.Start(after, 1)).Message, StringComparison.Ordinal);
-        _nodes.Start(before, 1);
+        _nodes.Start(before, before);
         _nodes.Write("b", before);
         Assert.Equal("a b", _nodes.Values(1));
     }
@@ -232,22 +234,36 @@ public sealed class FoundingSpec
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Empty_nodes_must_wait_for_a_holder_of_an_older_release(bool hadIdentity)
+    public void Empty_nodes_must_wait_for_a_holder_with_data_of_an_older_release(bool hadIdentity)
     {
         FoundWithOlderRelease(hadIdentity, [1]);
+        _nodes.Start([1], 1);
         _nodes.Start(Three, 2, 3);
         _nodes.Run();
-        Assert.Contains("node 1 already holds this stream", _nodes[2].WhyNotFounded, StringComparison.Ordinal);
+        Assert.All([2u, 3u], id => Assert.Equal(NodeId.None, _nodes[id].Leader));
         _nodes.Add(2, 1);
         _nodes.Add(3, 1);
         Assert.Equal("a", _nodes.Values(3));
     }
 
+    /// <summary>Leaves stopped nodes whose journals lack the founding record, as in 0.2.0, or the identity too, as in 0.1.0.</summary>
     private void FoundWithOlderRelease(bool hadIdentity, uint[] list)
     {
-        _nodes.Options = o => o with { StoresFounding = false, Identifies = hadIdentity };
         Found("a", list, list);
-        _nodes.Options = o => o;
+        _nodes.Stop(list);
+        foreach (uint id in list)
+        {
+            _nodes.Disks[id] = [.. _nodes.Disks[id].Select(AsOlder)];
+        }
+
+        RaftEvent AsOlder(RaftEvent fact) => fact switch
+        {
+            IncarnationTaken taken => taken with { Founding = null },
+            TermState state when !hadIdentity => state with { Identity = default },
+            EntriesAppended { Batch: { Identity.IsGiven: true } batch } when !hadIdentity =>
+                new EntriesAppended(EntryBatch.Create(batch.Term, batch.FirstIndex, [new ProposedEntry(EntryKind.NoOp, default)])),
+            _ => fact,
+        };
     }
 
     private void Found(string value, uint[] list, params uint[] running)

@@ -15,7 +15,7 @@ public sealed class IncarnationSpec
     [Fact]
     public void A_member_must_say_nothing_before_its_incarnation_is_on_its_disk()
     {
-        CoreDriver member = Start(Options(Voters(1, 2, 3)) with { Incarnation = Mine });
+        CoreDriver member = Introducing(Options(Voters(1, 2, 3)) with { Incarnation = Mine });
 
         Assert.Equal(new IncarnationTaken(Mine), Assert.Single(member.Persisted));
         Assert.False(member.IsRunning(RaftTimer.Election));
@@ -34,8 +34,9 @@ public sealed class IncarnationSpec
         Assert.Empty(kept.Persisted);
         Assert.Equal((7UL, Old), (kept.Core.Incarnation, kept.Core.KnownIncarnation(Node(2))));
 
-        CoreDriver old = Start(Options(Voters(1, 2, 3)) with { Incarnation = Mine }, History(1, 1));
-        Assert.Equal([new IncarnationTaken(Mine), new MemberMet(Node(1), EntryId.Zero, Mine)], old.Persisted);
+        CoreDriver old = Introducing(Options(Voters(1, 2, 3)) with { Incarnation = Mine }, History(1, 1));
+        Assert.Equal(Mine, Assert.IsType<IncarnationTaken>(old.Persisted[0]).Incarnation);
+        Assert.Equal([new MemberMet(Node(1), EntryId.Zero, Mine)], old.Persisted.Skip(1));
     }
 
     [Fact]
@@ -236,6 +237,10 @@ public sealed class IncarnationSpec
         leader.Step(new RaftInput.ChangeMembership(2, new MembershipChange.Remove(Node(2))));
         Assert.Empty(leader.All<Effect.ChangeRefused>());
     }
+
+    /// <summary>A member that has founded its stream, or joins. An incarnation in the journal replaces that of the options.</summary>
+    private static CoreDriver Start(RaftOptions options, params RaftEvent[] journal) =>
+        Introducing(options, [Acquaintance.Founded(options, options.Incarnation), .. journal]);
 
     /// <summary>A member that knows members 2 and 3.</summary>
     private static CoreDriver Met(params RaftEvent[] journal) => Start(

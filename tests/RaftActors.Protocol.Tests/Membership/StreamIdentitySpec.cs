@@ -13,12 +13,10 @@ public sealed class StreamIdentitySpec
     private static readonly StreamIdentity Ours = new(0xA11CE);
     private static readonly StreamIdentity Theirs = new(0xB0B);
 
-    private static RaftOptions Identifying(params uint[] voters) => Options(Voters(voters)) with { Identifies = true };
-
     [Fact]
     public void First_leader_must_give_the_stream_an_identity_that_counts_once_it_is_committed()
     {
-        CoreDriver leader = Leading(Identifying(1, 2, 3));
+        CoreDriver leader = Leading(Options(Voters(1, 2, 3)));
         StreamIdentity given = Assert.Single(leader.Journal.OfType<EntriesAppended>()).Batch.Identity;
         Assert.True(given.IsGiven);
         Assert.Equal(StreamIdentity.None, leader.Core.Identity);
@@ -29,8 +27,8 @@ public sealed class StreamIdentitySpec
         Assert.Equal(given, Assert.IsType<TermState>(leader.Journal[^1]).Identity);
 
         // Another start with the same seed gives the same one, another seed another one.
-        Assert.Equal(given, Leading(Identifying(1, 2, 3)).Journal.OfType<EntriesAppended>().Single().Batch.Identity);
-        CoreDriver other = Leading(Identifying(1, 2, 3) with { RandomSeed = 8 });
+        Assert.Equal(given, Leading(Options(Voters(1, 2, 3))).Journal.OfType<EntriesAppended>().Single().Batch.Identity);
+        CoreDriver other = Leading(Options(Voters(1, 2, 3)) with { RandomSeed = 8 });
         Assert.NotEqual(given, other.Journal.OfType<EntriesAppended>().Single().Batch.Identity);
     }
 
@@ -38,7 +36,7 @@ public sealed class StreamIdentitySpec
     public void Next_leader_must_keep_the_identity_that_stands_in_its_log()
     {
         RaftEvent[] journal = [new TermState(new Term(1), Node(2)), new EntriesAppended(NoOp(1, 1, Ours))];
-        CoreDriver leader = Leading(Identifying(1, 2, 3), journal);
+        CoreDriver leader = Leading(Options(Voters(1, 2, 3)), journal);
         leader.Acknowledge(2, 2);
         Assert.Equal(Ours, leader.Core.Identity);
     }
@@ -46,7 +44,7 @@ public sealed class StreamIdentitySpec
     [Fact]
     public void Identity_that_was_not_committed_must_give_way_to_that_of_the_next_leader()
     {
-        CoreDriver member = Start(Identifying(1, 2, 3), new TermState(new Term(1), Node(3)), new EntriesAppended(NoOp(1, 1, Theirs)));
+        CoreDriver member = Start(Options(Voters(1, 2, 3)), new TermState(new Term(1), Node(3)), new EntriesAppended(NoOp(1, 1, Theirs)));
         member.Receive(2, Append(2, EntryId.Zero, 1, 5, NoOp(2, 1, Ours)));
         member.Confirm();
         Assert.Equal(Ours, member.Core.Identity);
@@ -56,7 +54,7 @@ public sealed class StreamIdentitySpec
     public void Identity_must_hold_after_a_restart_when_nothing_is_known_to_be_committed()
     {
         TermState known = new(new Term(1), Node(3)) { Identity = Ours };
-        CoreDriver member = Start(Identifying(1, 2, 3), known, new EntriesAppended(NoOp(1, 1, Ours)));
+        CoreDriver member = Start(Options(Voters(1, 2, 3)), known, new EntriesAppended(NoOp(1, 1, Ours)));
         Assert.Equal(Ours, member.Core.Identity);
         Assert.Equal(LogIndex.Zero, member.Core.CommitIndex);
         MustNotFollow(member, 2);
@@ -65,7 +63,7 @@ public sealed class StreamIdentitySpec
     [Fact]
     public void Leader_of_another_stream_must_not_be_followed_whatever_its_term_and_that_is_said_once()
     {
-        CoreDriver member = Start(Identifying(1, 2, 3), new TermState(new Term(1), Node(3)) { Identity = Ours });
+        CoreDriver member = Start(Options(Voters(1, 2, 3)), new TermState(new Term(1), Node(3)) { Identity = Ours });
         Effect.StrangerRefused refused = Assert.Single(Say(member, 2, Heartbeat(9, EntryId.Zero), Theirs).OfType<Effect.StrangerRefused>());
         Assert.Equal((Node(2), Ours, Theirs), (refused.From, refused.Own, refused.Met));
         Assert.Single(member.Sent<Introduction>());
@@ -78,18 +76,19 @@ public sealed class StreamIdentitySpec
     [Fact]
     public void Leader_must_not_count_a_member_of_another_stream()
     {
-        CoreDriver leader = Leading(Identifying(1, 2, 3), new TermState(new Term(1), Node(3)) { Identity = Ours });
-        Say(leader, 2, new AppendEntriesReply(leader.Core.Term, leader.LastTokenTo(2), true, new LogIndex(1), default), Theirs);
+        TermState known = new(new Term(1), Node(3)) { Identity = Ours };
+        CoreDriver leader = Leading(Options(Voters(1, 2, 3)), known, new EntriesAppended(NoOp(1, 1, Ours)));
+        Say(leader, 2, new AppendEntriesReply(leader.Core.Term, leader.LastTokenTo(2), true, new LogIndex(2), default), Theirs);
         Assert.Equal(LogIndex.Zero, leader.Core.CommitIndex);
-        Say(leader, 2, new AppendEntriesReply(leader.Core.Term, leader.LastTokenTo(2), true, new LogIndex(1), default), Ours);
-        Assert.Equal(new LogIndex(1), leader.Core.CommitIndex);
+        Say(leader, 2, new AppendEntriesReply(leader.Core.Term, leader.LastTokenTo(2), true, new LogIndex(2), default), Ours);
+        Assert.Equal(new LogIndex(2), leader.Core.CommitIndex);
     }
 
     [Fact]
     public void New_member_of_a_new_stream_must_not_follow_the_leader_that_had_its_address_before()
     {
         // Members 3, 4 and 5 are to form a stream; the machine of member 3 was one of members 1, 2 and 3.
-        CoreDriver member = Start(Options(Voters(3, 4, 5), self: 3) with { Identifies = true });
+        CoreDriver member = Start(Options(Voters(3, 4, 5), self: 3));
         Assert.Single(Say(member, 1, Heartbeat(9, EntryId.Zero), Theirs).OfType<Effect.StrangerRefused>());
         MustNotFollow(member, 1);
 
@@ -104,17 +103,16 @@ public sealed class StreamIdentitySpec
     [Fact]
     public void Joining_member_must_hear_whoever_takes_it_in()
     {
-        CoreDriver member = Start(Options(StreamMembership.Empty, self: 3) with { Identifies = true });
+        CoreDriver member = Start(Options(StreamMembership.Empty, self: 3));
         Say(member, 1, Heartbeat(9, EntryId.Zero), Ours);
         Assert.Equal(Node(1), member.Core.Leader);
     }
 
     [Fact]
-    public void Stream_without_an_identity_must_get_one_when_every_member_knows_what_it_is()
+    public void Stream_without_an_identity_must_get_one_when_every_member_has_answered()
     {
-        CoreDriver leader = Leading(Identifying(1, 2, 3), History(1, 1));
+        CoreDriver leader = Leading(Options(Voters(1, 2, 3)), History(1, 1));
         Answer(2, StreamIdentity.None);
-        Answer(3, StreamIdentity.Unknown);
         Assert.Equal(new LogIndex(3), leader.Core.CommitIndex);
         Assert.Equal(new LogIndex(3), leader.Core.LastEntry.Index);
 
@@ -137,7 +135,7 @@ public sealed class StreamIdentitySpec
     [Fact]
     public void Stream_must_get_no_identity_before_every_member_has_the_present_membership()
     {
-        CoreDriver leader = Leading(Identifying(1, 2, 3), History(1, 1));
+        CoreDriver leader = Leading(Options(Voters(1, 2, 3)), History(1, 1));
         Answer(2, upTo: 3);
         leader.Step(new RaftInput.ChangeMembership(1, new MembershipChange.ChangeKind(Node(3), MemberKind.Voter, Priority: 5)));
         leader.Confirm();
@@ -157,22 +155,24 @@ public sealed class StreamIdentitySpec
     }
 
     [Fact]
-    public void Members_that_know_of_no_identities_must_go_on_together_with_those_that_do()
+    public void Member_of_a_release_without_identities_must_not_be_followed()
     {
-        CoreDriver member = Start(Identifying(1, 2, 3), new TermState(new Term(1), Node(3)) { Identity = Ours });
-        member.Receive(2, Heartbeat(2, EntryId.Zero));
-        Assert.Equal(Node(2), member.Core.Leader);
+        RaftOptions options = Options(Voters(1, 2, 3));
+        RaftCore member = new(options, Acquaintance.Settled(options));
+        member.Step(TimeSpan.Zero, new RaftInput.Start());
 
-        CoreDriver old = Start(3, new TermState(new Term(1), Node(3)));
-        Assert.Equal(StreamIdentity.Unknown, old.Core.Identity);
-        Say(old, 2, Heartbeat(2, EntryId.Zero), Ours);
-        Assert.Equal(Node(2), old.Core.Leader);
+        member.Step(TimeSpan.Zero, new RaftInput.Received(Node(2), new Introduction(new Term(2), 0, Asks: true, [])) { Incarnation = 5 });
+        member.Step(TimeSpan.Zero, new RaftInput.Received(Node(2), Heartbeat(2, EntryId.Zero)) { Incarnation = 5 });
+
+        Assert.Equal((NodeId.None, Term.Zero), (member.Leader, member.Term));
     }
 
     [Fact]
     public void Compaction_must_repeat_the_identity()
     {
-        CoreDriver member = Start(Identifying(1), new TermState(new Term(1), Node(1)) { Identity = Ours });
+        TermState known = new(new Term(1), Node(1)) { Identity = Ours };
+        EntriesAppended withoutIdentity = new(EntryBatch.Create(new Term(1), new LogIndex(1), [new(EntryKind.NoOp, default)]));
+        CoreDriver member = Start(Options(Voters(1)), known, withoutIdentity);
         member.Confirm();
         member.Confirm();
         member.Step(new RaftInput.Applied(member.Core.CommitIndex));
@@ -181,7 +181,18 @@ public sealed class StreamIdentitySpec
         Assert.Equal((Ours, Ours), (compacted.State.Identity, compacted.Snapshot.Membership.Identity));
         Assert.True(MembershipCodec.TryDecode(MembershipCodec.Encode(compacted.Snapshot.Membership), out StreamMembership? read));
         Assert.Equal(Ours, read.Identity);
-        Assert.Equal(Ours, Start(Identifying(1), [.. member.Journal.Where(e => e is not TermState)]).Core.Identity);
+        Assert.Equal(Ours, Start(Options(Voters(1)), [withoutIdentity, .. member.Journal.Where(e => e is not TermState)]).Core.Identity);
+    }
+
+    private static CoreDriver Start(RaftOptions options, params RaftEvent[] journal) =>
+        Introducing(options, [.. journal, .. Acquaintance.Settled(options)]);
+
+    private static CoreDriver Leading(RaftOptions options, params RaftEvent[] journal)
+    {
+        CoreDriver leader = Start(options, journal);
+        leader.BecomeLeader();
+        leader.Confirm();
+        return leader;
     }
 
     private static EntryBatch NoOp(long term, long index, StreamIdentity identity) =>

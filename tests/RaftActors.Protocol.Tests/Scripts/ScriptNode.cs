@@ -27,6 +27,9 @@ internal sealed class ScriptNode(NodeId id, RaftOptions options)
 
     public (EntryId Last, List<byte> Bytes)? Incoming { get; set; }
 
+    /// <summary>The peers that have introduced themselves to this run, each with the identity that the stream had then.</summary>
+    public HashSet<(NodeId Peer, StreamIdentity Identity)> Introduced { get; } = [];
+
     public bool HasUnconfirmed => _unconfirmed.Count > 0;
 
     public IReadOnlyList<RaftEvent> Durable => _durable;

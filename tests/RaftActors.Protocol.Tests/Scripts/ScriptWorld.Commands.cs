@@ -157,6 +157,7 @@ internal sealed partial class ScriptWorld
                 QuiesceAfter = rest,
                 CatchUpMargin = 1,
                 RandomSeed = member.Id.Value,
+                Incarnation = 1,
             };
             _nodes.Add(member.Id, new ScriptNode(member.Id, options));
             Start(_nodes[member.Id]);

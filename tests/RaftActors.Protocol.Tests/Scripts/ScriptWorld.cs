@@ -1,4 +1,5 @@
 using System.Text;
+using RaftActors.Protocol.Tests.Driver;
 
 namespace RaftActors.Protocol.Tests.Scripts;
 
@@ -43,7 +44,8 @@ internal sealed partial class ScriptWorld
 
     private void Start(ScriptNode node)
     {
-        node.Core = new RaftCore(node.Options, node.Durable);
+        node.Core = new RaftCore(node.Options, [.. node.Durable, .. Acquaintance.Settled(node.Options)]);
+        node.Introduced.Clear();
         if (node.Core.Snapshot is { } snapshot)
         {
             Restore(node, snapshot.Last);
@@ -60,9 +62,11 @@ internal sealed partial class ScriptWorld
             return;
         }
 
-        foreach (Effect effect in core.Step(_now, input).ToArray())
+        // The scripts tell of Raft, so they leave out introductions, and the write of the stream's identity.
+        Effect[] effects = [.. core.Step(_now, input).Where(effect => effect is not Effect.Send { Message: Introduction })];
+        foreach ((int i, Effect effect) in effects.Index())
         {
-            if (ScriptText.Of(effect) is { } words)
+            if (effects.ElementAtOrDefault(i + 1) is not Effect.StreamIdentified && ScriptText.Of(effect) is { } words)
             {
                 Say(node, words);
             }
@@ -212,8 +216,19 @@ internal sealed partial class ScriptWorld
         _trace.Add(isLost ? $"{letter} (lost)" : letter.ToString());
         if (!isLost)
         {
-            Step(_nodes[letter.To], new RaftInput.Received(letter.From, letter.Message) { Generation = letter.Generation });
+            Receive(_nodes[letter.To], letter);
         }
+    }
+
+    private void Receive(ScriptNode node, Letter letter)
+    {
+        RaftInput.Received received = new(letter.From, letter.Message) { Generation = letter.Generation, Identity = node.Core!.Identity };
+        if (node.Introduced.Add((received.From, received.Identity)))
+        {
+            Step(node, Acquaintance.Before(received, node.Core));
+        }
+
+        Step(node, received);
     }
 
     /// <summary>A message under way; two equal ones are two.</summary>

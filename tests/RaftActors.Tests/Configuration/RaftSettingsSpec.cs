@@ -138,8 +138,8 @@ public sealed class RaftSettingsSpec
         [
             nameof(RaftOptions.Self), nameof(RaftOptions.Membership), nameof(RaftOptions.BatchRoom), nameof(RaftOptions.MaxPendingReads),
             nameof(RaftOptions.CommitNoticesAfterApply), nameof(RaftOptions.FirstLeader), nameof(RaftOptions.Incarnation),
-            nameof(RaftOptions.Identifies), nameof(RaftOptions.RandomSeed), nameof(RaftOptions.ElectionOrder),
-            nameof(RaftOptions.StoresFounding), nameof(RaftOptions.EpochTerm), nameof(RaftOptions.FoundsInEpoch),
+            nameof(RaftOptions.RandomSeed), nameof(RaftOptions.ElectionOrder),
+            nameof(RaftOptions.EpochTerm), nameof(RaftOptions.FoundsInEpoch),
             nameof(RaftOptions.DefersFounding), nameof(RaftOptions.VetoesFounding), nameof(RaftOptions.FoundingFile),
             nameof(RaftOptions.BeginsEpoch), nameof(RaftOptions.Forgotten), nameof(RaftOptions.KnownCommitted),
         ];

@@ -29,7 +29,9 @@ internal sealed class BareNode : INode
         Config config = ConfigurationFactory.ParseString($"raft-actors.stream-defaults {{ {settings} }}");
         RaftSettings all = new(config.WithFallback(RaftSettings.Reference()));
         Link = new StreamLink(definition, all.StreamDefaults);
-        Core = new RaftCore(all.StreamDefaults.ToOptions(Link.Self, definition.InitialMembership, seed: 1), []);
+        RaftOptions options = all.StreamDefaults.ToOptions(Link.Self, definition.InitialMembership, seed: 1) with { Incarnation = 1 };
+        Founding founding = new(Link.Self, definition.InitialMembership, IsExact: true, Joins: false);
+        Core = new RaftCore(options, [new IncarnationTaken(1) { Founding = founding }]);
     }
 
     public StreamLink Link { get; }
@@ -63,7 +65,13 @@ internal sealed class BareNode : INode
     /// <summary>Another member leads.</summary>
     public void Follow(uint leader, long term = 1)
     {
-        Step(new RaftInput.Received(new NodeId(leader), new AppendEntries(new Term(term), 1, EntryId.Zero, LogIndex.Zero, [])));
+        Introduction introduction = new(Term.Zero, 0, Asks: false, []) { Membership = Core.Membership, Founding = Core.Founding };
+        AppendEntries heartbeat = new(new Term(term), 1, EntryId.Zero, LogIndex.Zero, []);
+        foreach (PeerMessage message in (PeerMessage[])[introduction, heartbeat])
+        {
+            Step(new RaftInput.Received(new NodeId(leader), message) { Identity = Core.Identity });
+        }
+
         Xunit.Assert.Equal(new NodeId(leader), Core.Leader);
     }
 

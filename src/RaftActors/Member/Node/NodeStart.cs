@@ -303,8 +303,6 @@ internal sealed class NodeStart(
         RaftOptions options = node.Link.Settings.ToOptions(node.Link.Self, initial, environment.Randomness.Next()) with
         {
             Incarnation = environment.Randomness.Next() | 1,
-            Identifies = true,
-            StoresFounding = true,
             BatchRoom = PeerBody.AppendPrefixSize,
             FirstLeader = definition.FirstLeader,
             EpochTerm = Epochs.Begin(environment.Clock.Date, Term.Zero, definition.CatalogIndex),

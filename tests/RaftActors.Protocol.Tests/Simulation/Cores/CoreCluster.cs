@@ -31,6 +31,13 @@ internal sealed class CoreCluster : ClusterImage
             .. membership.Members.Select(m => new SimulatedMember(this, m.Id, membership)),
             .. profile.SpareMembers().Select(id => new SimulatedMember(this, id, StreamMembership.Empty)),
         ];
+        if (profile.OldJournals != OldJournals.None)
+        {
+            foreach (Member founder in membership.Members)
+            {
+                this[founder.Id.Value].WriteOldJournal(profile.OldJournals);
+            }
+        }
     }
 
     /// <summary>The current fault profile.</summary>

@@ -52,7 +52,7 @@ internal sealed class RandomEdits(CoreCluster cluster, SimulationSchedule schedu
     private void ListEmptyNodes(SimulatedMember holder)
     {
         SimulatedMember[] empty = [.. cluster.Members.Where(m =>
-            m.Core is { Founding: null, Options.StoresFounding: true } && cluster.InitialMembership.Find(m.Id) is null)];
+            m.Core is { Founding: null } && cluster.InitialMembership.Find(m.Id) is null)];
         StreamMembership list = new([.. empty.Append(holder).Select(m => cluster.Profile.MemberOf(m.Id, MemberKind.Voter))]);
         foreach (SimulatedMember member in empty)
         {

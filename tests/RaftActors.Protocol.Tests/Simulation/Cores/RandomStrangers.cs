@@ -37,14 +37,13 @@ internal sealed class RandomStrangers(CoreCluster cluster, SimulationSchedule sc
 
     /// <summary>
     /// Before a member has been told which stream it belongs to, the address alone tells that a frame is of a member that it knows: so only
-    /// others speak then. Who was started to join knows nobody, and belongs to the first stream that takes it in; and an older version
-    /// believes everybody.
+    /// others speak then. Who was started to join knows nobody, and belongs to the first stream that takes it in.
     /// </summary>
     private NodeId WhoSpeaksTo(RaftCore core)
     {
         NodeId other = _random.Pick(cluster.Members).Id;
         return core.Identity.IsGiven ? (other == core.Options.Self ? Nobody : other)
-            : core.Options.Membership.Members.IsEmpty || !core.Options.Identifies ? NodeId.None
+            : core.Options.Membership.Members.IsEmpty ? NodeId.None
             : Nobody;
     }
 

@@ -16,7 +16,7 @@ internal sealed class ServiceCheck(CoreCluster cluster, SimulationSchedule sched
     public string? Run()
     {
         SimulatedMember[] members = [.. cluster.Participants];
-        if (members.Any(m => m.Core!.HasLostJournal || !m.Core.Options.Identifies))
+        if (members.Any(m => m.Core!.HasLostJournal))
         {
             return null;
         }

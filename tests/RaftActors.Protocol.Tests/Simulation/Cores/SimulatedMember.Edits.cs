@@ -23,8 +23,7 @@ internal sealed partial class SimulatedMember
     internal void StartOnDiskOf(SimulatedMember other)
     {
         Record($"is started on the disk of {other.Id}");
-        RaftOptions options =
-            _cluster.Profile.OptionsOf(Id, _membership, 1) with { Incarnation = 1, Identifies = true, StoresFounding = true };
+        RaftOptions options = _cluster.Profile.OptionsOf(Id, _membership, 1) with { Incarnation = 1 };
         try
         {
             _ = new RaftCore(options, other.Journal.Durable);

@@ -96,8 +96,6 @@ internal sealed partial class SimulatedMember : MemberImage
         RaftOptions options = _cluster.Profile.OptionsOf(Id, EditedList ?? _membership, Random.Next()) with
         {
             Incarnation = Random.Fork(40 + (ulong)Run).Next() | 1,
-            Identifies = Run > _cluster.Profile.OldStarts,
-            StoresFounding = Run > _cluster.Profile.OldStarts + _cluster.Profile.StartsWithoutFounding,
             WaitsForAllFounders = EditedList is not null,
             EpochTerm = Epochs.Begin(_cluster.Date - TimeSpan.FromSeconds(1), Term.Zero, LogIndex.Zero),
             FoundsInEpoch = _cluster.FoundsInEpoch,

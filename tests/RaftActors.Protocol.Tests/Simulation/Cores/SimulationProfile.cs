@@ -66,11 +66,8 @@ internal sealed record SimulationProfile
     /// <summary>Members of another cluster, which uses the same ids and addresses, speak to members of this one.</summary>
     public bool Strangers { get; init; }
 
-    /// <summary>How often a member starts in an older version, which knows nothing of identities, before it is upgraded.</summary>
-    public int OldStarts { get; init; }
-
-    /// <summary>How often it then starts in a version that has identities, but stores no founding record.</summary>
-    internal int StartsWithoutFounding { get; init; }
+    /// <summary>What the journals of the first members lack, if an older release has founded the stream.</summary>
+    internal OldJournals OldJournals { get; init; }
 
     /// <summary>Operators edit member lists and swap disks.</summary>
     internal bool Edits { get; init; }
@@ -293,14 +290,13 @@ internal sealed record SimulationProfile
                 Quorum = QuorumRule.Majority,
                 BitRot = false,
                 Edits = false,
-                OldStarts = 0,
-                StartsWithoutFounding = 0,
+                OldJournals = OldJournals.None,
             },
-            "strangers" => all with { Strangers = true, OldStarts = 0 },
-            "edits" => all with { Edits = true, OldStarts = 0, StartsWithoutFounding = 0 },
+            "strangers" => all with { Strangers = true },
+            "edits" => all with { Edits = true, OldJournals = OldJournals.None },
             "features" => WithFeatures(all, random.Fork(351)),
             "mistakes" => WithFeatures(all, random.Fork(351)) with { Mistakes = true },
-            "unfit" => all with { Unfitness = true, OldStarts = 0 },
+            "unfit" => all with { Unfitness = true },
             "defaults" => WithDefaults(all),
             "consensus" => all with { Voters = Math.Max(3, all.Voters), FullConsensus = true },
             "ahead" => WithLeadersAhead(all, random.Fork(101)),
@@ -365,8 +361,7 @@ internal sealed record SimulationProfile
         Edits = false,
         Unfitness = false,
         Strangers = false,
-        OldStarts = 0,
-        StartsWithoutFounding = 0,
+        OldJournals = OldJournals.None,
         SnapshotEvery = random.Pick([5, 20, 60]),
         SubmitEvery = TimeSpan.FromMilliseconds(25),
 
@@ -418,8 +413,8 @@ internal sealed record SimulationProfile
             Quorums = hasQuorums,
             BitRot = random.Fork(62).Chance(0.5),
             Strangers = random.Fork(105).Chance(0.3),
-            OldStarts = random.Fork(106).Pick([0, 0, 0, 1, 2]),
-            StartsWithoutFounding = random.Fork(172).Pick([0, 0, 0, 0, 1, 2]),
+            OldJournals = random.Fork(106).Pick(
+                [OldJournals.None, OldJournals.None, OldJournals.None, OldJournals.WithoutFounding, OldJournals.WithoutIdentity]),
             Edits = random.Fork(173).Chance(0.2),
             Unfitness = random.Fork(183).Chance(0.25),
             CommitNoticesAfterApply = random.Fork(97).Chance(0.3),

@@ -141,7 +141,7 @@ internal static class Simulator
     /// <summary>A stream that nobody uses comes to rest, and still notices the end of its leader.</summary>
     private static void CheckRest(CoreCluster cluster)
     {
-        if (cluster.Participants.Any(m => m.Core!.Options is { QuiesceAfter.Ticks: 0 } or { Identifies: false } or { LeaseReads: true }))
+        if (cluster.Participants.Any(m => m.Core!.Options is { QuiesceAfter.Ticks: 0 } or { LeaseReads: true }))
         {
             return;
         }
@@ -191,15 +191,6 @@ internal static class Simulator
             if (lost.IsNone && request.Answer is Effect.ChangeAccepted)
             {
                 return;
-            }
-
-            // A returning member learns the stream's identity only from members that it knows, and 0.1.0 cannot tell it. So an operator
-            // whose change fails goes on with the rolling upgrade.
-            if (request.Answer is Effect.ChangeRefused { Refusal: ChangeRefusal.DidNotCatchUp }
-                && cluster.Members.FirstOrDefault(m => m.Core is { Options.Identifies: false }) is { } old)
-            {
-                cluster.Crash(old);
-                cluster.Restart(old);
             }
 
             cluster.RunFor(SimulationProfile.HeartbeatInterval);

@@ -50,6 +50,16 @@ public sealed class DisputedEntriesSpec
         return new AppendEntries(new Term(term), 1, EntryId.Zero, new LogIndex(commit), [batch]);
     }
 
-    private static void Say(VirtualNode node, uint from, AppendEntries append) =>
-        node.Receive(new NodeId(from), new PeerFrame(PeerBody.Encode(append, node.Stream.Id, new NodeId(from), Self).Bytes.ToArray()));
+    private static void Say(VirtualNode node, uint from, AppendEntries append)
+    {
+        NodeId sender = new(from);
+        StreamMembership members = node.Status().Membership;
+        Founding founding = new(sender, members, IsExact: true, Joins: false);
+        Introduction introduction = new(Term.Zero, 0, Asks: false, []) { Membership = members, Founding = founding };
+        FrameIdentity identity = new(0, Generation.First) { Stream = StreamIdentity.None };
+        foreach (PeerMessage message in (PeerMessage[])[introduction, append])
+        {
+            node.Receive(sender, new PeerFrame(PeerBody.Encode(message, node.Stream.Id, sender, Self, identity).Bytes.ToArray()));
+        }
+    }
 }
