@@ -109,8 +109,10 @@ internal sealed class ProjectRun(TestProject project, Options options, ProjectRe
                 // Test processes, and the nodes that they start, spend much of their short lives in the JIT. The numbers are hexadecimal.
                 ["DOTNET_TieredPGO"] = "0",
                 ["DOTNET_TC_CallCountThreshold"] = "1000",
-                ["DOTNET_TC_CallCountingDelayMs"] = "100",
                 ["DOTNET_EnableWriteXorExecute"] = "0",
+
+                // Any delay begins again with each method that runs for the first time, so a test host would optimize almost nothing.
+                ["DOTNET_TC_CallCountingDelayMs"] = "0",
 
                 // With the default of a few MiB, many collections stop all threads, and keep the objects of a test that is about to end.
                 ["DOTNET_GCgen0size"] = "4000000",
