@@ -35,7 +35,7 @@ internal sealed class CoreCluster : ClusterImage
         {
             foreach (Member founder in membership.Members)
             {
-                this[founder.Id.Value].WriteOldJournal(profile.OldJournals);
+                OldJournal.Write(this[founder.Id.Value], membership, profile.OldJournals);
             }
         }
     }
