@@ -20,6 +20,7 @@ public sealed class MomentOptionSpec
     [InlineData("2027-01-02 08:32:59 -0530", "01-02 14:02:59.000")]
     [InlineData("2027-01-02 15:03 Europe/Berlin", "01-02 14:03:00.000")]
     [InlineData("2027-07-02 16:03 Europe/Berlin", "07-02 14:03:00.000")]
+    [InlineData("2027-01-02 23:03 asia/tokyo", "01-02 14:03:00.000")]
     [InlineData("14:03Z", "01-02 14:03:00.000")]
     [InlineData("15:02:59 Europe/Berlin", "01-02 14:02:59.000")]
     [InlineData("23:30 UTC", "01-01 23:30:00.000")]

@@ -32,6 +32,7 @@ public sealed class WrongValuesSpec
     {
         MustName(o.Option, [.. o.Words, o.Option.Name]);
         MustName(o.Option, [.. o.Words, o.Option.Name, o.Option.Name]);
+        MustName(o.Option, [.. o.Words, o.Option.Name, "1", o.Option.Name]);
     });
 
     [Fact]

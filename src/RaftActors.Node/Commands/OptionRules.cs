@@ -115,7 +115,9 @@ internal static class OptionRules
         string[] values = [.. result.Tokens.Select(token => token.Value)];
         Option? option = (result as OptionResult)?.Option;
         string? name = option?.Name ?? (result as ArgumentResult)?.Argument.Name;
-        if ((values.Contains("") && Paths.Contains(name)) || (option is not null && values.Any(IsNextOption)))
+        bool lacksValue = result is OptionResult given && given.Option.ValueType != typeof(bool)
+            && (values.Length < given.IdentifierTokenCount || values.Any(IsNextOption));
+        if (lacksValue || (values.Contains("") && Paths.Contains(name)))
         {
             return $"{name} needs a value.";
         }

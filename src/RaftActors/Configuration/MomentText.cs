@@ -85,9 +85,15 @@ internal static partial class MomentText
         }
 
         // Only names such as Europe/Berlin: an abbreviation may stand for several zones, or for one with another offset in summer.
-        return name.Contains('/', StringComparison.Ordinal) && TimeZoneInfo.TryFindSystemTimeZoneById(name, out TimeZoneInfo? zone)
+        if (!name.Contains('/', StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        // On Linux, only the list of all zones finds a name in another letter case.
+        return TimeZoneInfo.TryFindSystemTimeZoneById(name, out TimeZoneInfo? zone)
             ? zone
-            : null;
+            : TimeZoneInfo.GetSystemTimeZones().FirstOrDefault(known => known.Id.Equals(name, StringComparison.OrdinalIgnoreCase));
     }
 
     [GeneratedRegex("^(?<count>[0-9]{1,5}) +(?<unit>second|minute|hour|day)s? +ago$", Options, Timeout.Infinite)]
