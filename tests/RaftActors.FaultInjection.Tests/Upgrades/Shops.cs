@@ -38,7 +38,7 @@ internal sealed class Shops(int nodes, ITestOutputHelper output) : WebProcesses(
     {
         WebReply answer = await SendAsync(
             node, HttpMethod.Post, $"{PathOf(item)}/-1000000", reply => reply.Status < HttpStatusCode.InternalServerError);
-        return answer.Status == HttpStatusCode.Conflict && answer.Body.Contains("not enough", StringComparison.Ordinal);
+        return answer.Status == HttpStatusCode.UnprocessableEntity && answer.Body.Contains("not enough", StringComparison.Ordinal);
     }
 
     private static string PathOf(string item) => $"/stock/{Uri.EscapeDataString(item)}";

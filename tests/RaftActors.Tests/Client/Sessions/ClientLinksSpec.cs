@@ -159,6 +159,10 @@ public sealed class ClientLinksSpec : IAsyncLifetime
         await _cluster.StopAsync(1);
         await lost.Task.WaitAsync(Poll.Limit);
         await StartNodeAsync(isAnnounced);
+
+        // Akka.Remote refuses the address for a while after the loss.
+        ActorSelection node = _system.ActorSelection($"akka.tcp://{_cluster.Name}@{_cluster.Address(1)}/user/raft");
+        await Poll.RetryAsync(() => node.ResolveOne(TimeSpan.FromSeconds(1)), e => e is ActorNotFoundException);
     }
 
     private Task StartNodeAsync(bool isAnnounced = true)
