@@ -64,7 +64,7 @@ public sealed class WrongValuesSpec
 
     [Theory]
     [InlineData("--top must be one of events, bytes, not '9'", "persistence", "ids", "--top", "9")]
-    [InlineData("--kind must be voter, learner or log-only, not 'x'", "members", "add", "--kind", "x")]
+    [InlineData("--kind must be voter, learner or log-only, not 'x'", "members", "add", "--stream", "s", "--kind", "x")]
     [InlineData("--members must be STREAM=ID.*, not 'a=x'", "restore", "--members", "a=x")]
     [InlineData("--members must be node ids.*, not '99999999999'", "sqlite", "import", "--members", "99999999999")]
     [InlineData("--config needs a value", "status", "--config", "")]
