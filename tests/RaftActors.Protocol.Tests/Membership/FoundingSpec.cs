@@ -241,6 +241,7 @@ public sealed class FoundingSpec
         _nodes.Start(Three, 2, 3);
         _nodes.Run();
         Assert.All([2u, 3u], id => Assert.Equal(NodeId.None, _nodes[id].Leader));
+        Assert.All([2u, 3u], id => Assert.True(_nodes[id].Founding!.Joins));
         _nodes.Add(2, 1);
         _nodes.Add(3, 1);
         Assert.Equal("a", _nodes.Values(3));

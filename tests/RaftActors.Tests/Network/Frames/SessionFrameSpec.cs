@@ -75,6 +75,8 @@ public sealed class SessionFrameSpec : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(Frozen, Convert.ToHexString(SessionGrant.Encode(new SessionLimits(TimeSpan.FromMinutes(1), 1000, 256, 65536))), ignoreCase: true);
         SessionGrant grant = new(7, TimeSpan.FromMinutes(1), 256);
         Assert.Equal(grant, SessionGrant.Of(new ProposalCommitted(new LogIndex(7), new Term(1), Convert.FromHexString(Frozen + "ff"))));
+        byte[] withoutFlag = Convert.FromHexString("01000000" + "00010000" + "60ea000000000000");
+        Assert.Equal(grant, SessionGrant.Of(new ProposalCommitted(new LogIndex(7), new Term(1), withoutFlag)));
         Assert.Null(SessionGrant.Of(new ProposalCommitted(new LogIndex(7), new Term(1), default)));
     }
 
