@@ -102,6 +102,8 @@ internal sealed partial class RaftCore
     public RaftCore(RaftOptions options, IEnumerable<RaftEvent> journal, LogIndex? stateAt = null)
     {
         options.Validate();
+
+        // Not part of Validate, which also checks a tuning against options that belong to no running member.
         if (options.Incarnation == 0)
         {
             throw new ArgumentException($"{nameof(RaftOptions.Incarnation)} must be above 0.", nameof(options));
